@@ -4,11 +4,13 @@ import dev.belay.clock.BootClock;
 import dev.belay.qemu.host.KernelDelay;
 import dev.belay.qemu.host.Tool;
 import dev.belay.replica.HypervisorException;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
@@ -62,6 +64,8 @@ public final class Gate {
      * process of the node had it.
      */
     private final Map<String, Boolean> comparedOnly = new ConcurrentHashMap<>();
+
+    private final Map<String, ClosingAtExit> closings = new ConcurrentHashMap<>();
 
     private final AtomicBoolean renewalWanted = new AtomicBoolean();
     private final ReentrantLock changing = new ReentrantLock();
@@ -127,6 +131,7 @@ public final class Gate {
 
     /** Lets nothing through, until it is opened again; the guard stays. */
     public void close(Collection<String> taps) {
+        stayOpenAtExit(taps);
         close(taps, _ -> CLOSED);
     }
 
@@ -172,6 +177,28 @@ public final class Gate {
                         changing.unlock();
                     }
                 });
+    }
+
+    /**
+     * Has the taps closed as soon as this process ends, and not only when their lease does. That
+     * holds until {@link #stayOpenAtExit}, or until their guest has ended.
+     */
+    public void closeAtExit(Collection<String> taps) {
+        stayOpenAtExit(taps);
+        if (taps.isEmpty()) {
+            return;
+        }
+        try {
+            var closing = ClosingAtExit.of(table, taps);
+            taps.forEach(tap -> closings.put(tap, closing));
+        } catch (IOException e) {
+            log.warn("If this process ends, {} stay open until their lease is over", taps, e);
+        }
+    }
+
+    /** Lets the taps stay open for their lease, even if this process ends. Returns at once. */
+    public void stayOpenAtExit(Collection<String> taps) {
+        taps.stream().map(closings::remove).filter(Objects::nonNull).forEach(ClosingAtExit::revoke);
     }
 
     private boolean isOpen(String tap) {
@@ -336,6 +363,7 @@ public final class Gate {
 
     /** Forgets the taps; to be called when they are gone or nobody can send through them. */
     public void release(Collection<String> taps) {
+        stayOpenAtExit(taps);
         changing.lock();
         try {
             for (var tap : taps) {
@@ -351,6 +379,7 @@ public final class Gate {
     }
 
     public void destroy() {
+        stayOpenAtExit(closings.keySet());
         changing.lock();
         try {
             deadlines.clear();

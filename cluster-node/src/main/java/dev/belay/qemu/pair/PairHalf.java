@@ -169,7 +169,20 @@ public final class PairHalf {
         if (state.isSecondary()) {
             gate.mute(replica.taps());
         }
+        closeAtExitIfLeading();
         watch.begin();
+    }
+
+    /**
+     * The second copy takes over when this process ends, and nobody is left here to mute the first.
+     * Lockstep does not hold ARP back, so that one would draw clients to itself (safety.md 23).
+     */
+    private void closeAtExitIfLeading() {
+        synchronized (moving) {
+            if (state.stage() == PairState.Stage.LEADING && !loss.isLeaving()) {
+                gate.closeAtExit(replica.taps());
+            }
+        }
     }
 
     void to(PairState.Stage stage) throws IOException {
@@ -198,6 +211,7 @@ public final class PairHalf {
     /** Ends a raise. Fails if the other half was lost on the way. */
     public void joined(PairState.Stage stage) throws IOException {
         to(stage);
+        closeAtExitIfLeading();
         loss.checkRaise();
     }
 
@@ -221,6 +235,9 @@ public final class PairHalf {
         synchronized (moving) {
             loss.leave(events::leaves);
             following.cancel(false);
+            if (state.stage() == PairState.Stage.LEADING) {
+                gate.stayOpenAtExit(replica.taps());
+            }
         }
     }
 

@@ -102,6 +102,7 @@ public final class PairVouching {
             }
             var kept = half.state().keptUntil(vouched + longer.toNanos());
             half.become(kept);
+            gate.stayOpenAtExit(half.replica().taps());
             var isHeld = half.replica().leashes().extendNow(kept.keptUntil());
             log.info(
                     "{} is {} while this process starts anew",

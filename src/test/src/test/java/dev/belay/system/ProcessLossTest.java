@@ -104,6 +104,22 @@ class ProcessLossTest {
         cluster.delete("sturdy");
     }
 
+    /** Its lease lasts for many seconds more, in which it would say that it has the VM's address. */
+    @Test
+    void aFirstCopyFallsSilentWithItsNodesProcess() {
+        try (var twin = Twin.raise(cluster.lab())) {
+            var first = twin.primary();
+            assertThat(cluster.lab().openTaps(first)).isNotEmpty();
+
+            twin.goesUnnoticed(() -> cluster.lab().crashForGood(first), twin.secondary());
+
+            assertThat(cluster.lab().openTaps(first)).isEmpty();
+            cluster.lab().start(first);
+            cluster.lab().awaitReady(Cluster.PATIENCE);
+        }
+        cluster.delete(Twin.VM);
+    }
+
     @Test
     void aVmWhoseNodeStaysDeadRunsElsewhereOnceItsLeashHasEndedIt() {
         var guest = cluster.createWithALine("orphan");

@@ -1,0 +1,42 @@
+package dev.belay.qemu.network;
+
+import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.nio.charset.StandardCharsets;
+import java.util.Collection;
+
+/**
+ * Takes taps out of a gate's open set when this process ends, however it ends. An {@code nft} has
+ * read the commands for that and waits for the end of its input, which the kernel brings about.
+ */
+final class ClosingAtExit {
+    private final Process nft;
+
+    private ClosingAtExit(Process nft) {
+        this.nft = nft;
+    }
+
+    static ClosingAtExit of(String table, Collection<String> taps) throws IOException {
+        var names = taps.stream().map(tap -> '"' + tap + '"').toList();
+        // Deleting an element that has timed out would fail, and leave the other ones in the set.
+        var commands =
+                """
+                add element netdev %1$s open { %2$s }
+                delete element netdev %1$s open { %2$s }
+                """
+                        .formatted(table, String.join(", ", names));
+        var nft =
+                new ProcessBuilder("nft", "-f", "-")
+                        .redirectOutput(Redirect.DISCARD)
+                        .redirectError(Redirect.DISCARD)
+                        .start();
+        nft.getOutputStream().write(commands.getBytes(StandardCharsets.US_ASCII));
+        nft.getOutputStream().flush();
+        return new ClosingAtExit(nft);
+    }
+
+    /** Leaves the taps as they are when this process ends. Returns at once. */
+    void revoke() {
+        nft.destroyForcibly();
+    }
+}
