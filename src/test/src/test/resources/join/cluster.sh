@@ -137,6 +137,7 @@ until_true 60 grep -q "voters are \[alpha, bravo.2, witness.3\]" "$folder/alpha.
 
 for process in $(ip netns pids "$id-alpha"); do kill -9 "$process"; done
 until_true 60 are bravo "alpha=fenced=true bravo=up=true witness=up=true"
+on bravo "$belay" server remove witness && exit 1 # dead alpha would vote alone
 join bravo delta --instead-of alpha
 until_true 60 are bravo "bravo=up=true delta=up=true witness=up=true"
 until_true 60 grep -qE "voters are \[bravo.2, delta.4, witness.3\]" "$folder/bravo.log" "$folder/witness.log"

@@ -1,5 +1,6 @@
 package dev.belay.cluster;
 
+import java.util.function.Predicate;
 import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;
@@ -73,5 +74,14 @@ public final class NodeDirectory {
 
     public List<Node> servers() {
         return nodes.stream().filter(node -> node.role() == Role.SERVER).toList();
+    }
+
+    /** The nodes that shall vote and do not answer. This node itself does. */
+    public List<ServerName> missingVoters(Predicate<ServerName> answers) {
+        return nodes.stream()
+                .filter(Node::voter)
+                .map(Node::name)
+                .filter(name -> !name.equals(self) && !answers.test(name))
+                .toList();
     }
 }

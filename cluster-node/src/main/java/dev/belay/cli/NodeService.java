@@ -1,5 +1,6 @@
 package dev.belay.cli;
 
+import java.util.List;
 import dev.belay.installed.NeededVersion;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -11,6 +12,9 @@ interface NodeService {
 
     /** What the node's data folder needs to be understood. */
     NeededVersion needs() throws IOException;
+
+    /** The settings in the node's configuration that the version in that folder would refuse. */
+    List<String> settingsUnknownTo(Path folder) throws IOException;
 
     /** Ends the node's process, and returns when its successor was started. */
     void restart() throws IOException, InterruptedException;

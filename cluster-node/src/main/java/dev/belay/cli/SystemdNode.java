@@ -1,5 +1,7 @@
 package dev.belay.cli;
 
+import dev.belay.installed.NewSettings;
+import java.nio.file.AccessDeniedException;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import dev.belay.installed.NeededVersion;
@@ -20,11 +22,36 @@ final class SystemdNode implements NodeService {
 
     @Override
     public boolean runsFrom(Path folder) throws IOException, InterruptedException {
-        var process = ask("show", "--property=MainPID", "--value", UNIT);
-        var words = Path.of("/proc", process, "cmdline");
-        return Files.isRegularFile(words)
-                && new String(Files.readAllBytes(words), StandardCharsets.ISO_8859_1)
-                        .contains("\0" + folder.toRealPath() + "/lib/");
+        return runsFrom(Path.of("/proc", ask("show", "--property=MainPID", "--value", UNIT)), folder);
+    }
+
+    /**
+     * A checkout's build replaces the jars in the same folder, so their names alone tell nothing.
+     *
+     * @param process its folder below /proc
+     */
+    static boolean runsFrom(Path process, Path folder) throws IOException {
+        var jars = folder.toRealPath() + "/lib/";
+        var words = process.resolve("cmdline");
+        if (!Files.isRegularFile(words)
+                || !new String(Files.readAllBytes(words), StandardCharsets.ISO_8859_1)
+                        .contains("\0" + jars)) {
+            return false;
+        }
+        try (var open = Files.list(process.resolve("fd"))) {
+            return open.map(SystemdNode::target)
+                    .noneMatch(file -> file.startsWith(jars) && file.endsWith(" (deleted)"));
+        } catch (AccessDeniedException _) {
+            throw new CliException("Only root can look at this machine's node.", "Run this as root.");
+        }
+    }
+
+    private static String target(Path descriptor) {
+        try {
+            return Files.readSymbolicLink(descriptor).toString();
+        } catch (IOException _) {
+            return ""; // The process has just closed it.
+        }
     }
 
     @Override
@@ -41,6 +68,11 @@ final class SystemdNode implements NodeService {
             // No version starts with this configuration: which one is chosen does not matter yet.
             return NeededVersion.NONE;
         }
+    }
+
+    @Override
+    public List<String> settingsUnknownTo(Path folder) throws IOException {
+        return NewSettings.in(CONFIGURATION.toPath(), folder.resolve("lib"));
     }
 
     @Override

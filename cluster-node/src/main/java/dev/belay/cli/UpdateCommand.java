@@ -53,7 +53,7 @@ final class UpdateCommand implements Callable<Integer> {
         @Option(
                 names = "--back",
                 description =
-                        "Return to the version that ran before. That works until the update is final")
+                        "Return to the version that ran before. That works until the update is final, and also while a node is missing if the others are a majority without this one")
         private boolean back;
 
         @Option(
@@ -133,11 +133,24 @@ final class UpdateCommand implements Callable<Integer> {
                             .formatted(plain(previous.name())),
                     "The update becomes final as soon as all nodes have noted it. To try that now, and hear which one cannot: belay update --finish");
         }
+        var unknown = service.settingsUnknownTo(previous.folder());
+        if (!unknown.isEmpty()) {
+            throw new CliException(
+                    "Nothing was changed: %s does not know %s, and would not start."
+                            .formatted(plain(previous.name()), String.join(", ", unknown)),
+                    "Take that out of /etc/belay/belay.conf first.");
+        }
+        var node = ready.map(body -> body.path("node").asText()).orElse("This machine's node");
+        if (ready.isPresent() && service.runsFrom(previous.folder())) {
+            versions.orElseThrow().choose(previous);
+            session.err().println("%s has %s already.".formatted(node, plain(previous.name())));
+            return;
+        }
+        session.client()
+                .look("/servers")
+                .ifPresent(nodes -> UpdateGuard.refuseWithoutMajority(nodes.body(), node));
         versions.orElseThrow().choose(previous);
-        restart(
-                session,
-                ready.map(body -> body.path("node").asText()).orElse("This machine's node"),
-                plain(previous.name()));
+        restart(session, node, plain(previous.name()));
     }
 
     private void restart(Session session, String node, String release)

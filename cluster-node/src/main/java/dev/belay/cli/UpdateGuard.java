@@ -49,28 +49,29 @@ record UpdateGuard(Session session) {
 
     /** A node that votes alone cannot be spared either, but has to be updated, too. */
     static void refuseWithoutMajority(JsonNode nodes, String node) {
-        if (isNeeded(nodes, node) && votesBeside(node, nodes)) {
+        if (is("needed", nodes, node) && votesBeside(node, nodes)) {
             throw new CliException(
                     "Nothing was changed: without %s, fewer than a majority of the voting nodes are left, and all VMs would stand still."
                             .formatted(node),
-                    "If nodes have just joined or left, wait for some seconds. See: belay server show "
+                    "Bring back the nodes that are missing; if some have just joined or left, wait for some seconds. See: belay server show "
                             + node);
         }
     }
 
     /** What the node's short absence costs all VMs, in a sentence; empty: nothing. */
     static Optional<String> price(JsonNode nodes, String node) {
-        return isNeeded(nodes, node) && !votesBeside(node, nodes)
+        // A node of the last release does not tell whether it is needed.
+        return is("voter", nodes, node) && !votesBeside(node, nodes)
                 ? Optional.of(
                         "%s votes alone: VMs may stand still until it is back, which takes some seconds. With three nodes they would not."
                                 .formatted(node))
                 : Optional.empty();
     }
 
-    private static boolean isNeeded(JsonNode nodes, String node) {
+    private static boolean is(String what, JsonNode nodes, String node) {
         return nodes.valueStream()
                 .anyMatch(one ->
-                        one.path("name").asText().equals(node) && one.path("needed").asBoolean());
+                        one.path("name").asText().equals(node) && one.path(what).asBoolean());
     }
 
     private static boolean votesBeside(String node, JsonNode nodes) {

@@ -440,6 +440,15 @@ final class ClusterAdmin implements Admin {
                     "%s alone has a vote, so nobody else has the journal. Let a third node join first, a witness say, and wait until it votes: belay server add"
                             .formatted(name));
         }
+        var missing = directory.missingVoters(this::isReachable);
+        if (!missing.isEmpty()
+                && isReachable(name)
+                && directory.node(name).filter(NodeDirectory.Node::voter).isPresent()) {
+            // Those that would vote then could be too few to take this node's vote away.
+            return Optional.of(
+                    "%s has to go on voting while %s is missing. Bring that one back, or remove or replace it first"
+                            .formatted(name, missing.getFirst()));
+        }
         var onlyThere =
                 model.vms().values().stream()
                         .filter(state -> state.vm().isOnlyOn(name))

@@ -1,5 +1,6 @@
 package dev.belay.node;
 
+import java.util.function.Predicate;
 import dev.belay.model.ServerName;
 import dev.belay.node.config.RosterCopy;
 import dev.belay.tunnel.TunnelPlan;
@@ -26,7 +27,7 @@ public final class InitCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private CommandSpec spec;
 
-    @Mixin private MachineOptions machine = new MachineOptions();
+    @Mixin private final MachineOptions machine;
 
     @Option(
             names = "--encrypted",
@@ -39,6 +40,14 @@ public final class InitCommand implements Callable<Integer> {
             description =
                     "Let nodes speak readably to each other, as some machines will have no WireGuard")
     private boolean unencrypted;
+
+    public InitCommand() {
+        this(ThisMachine::has);
+    }
+
+    InitCommand(Predicate<String> isOwnAddress) {
+        machine = new MachineOptions(isOwnAddress);
+    }
 
     @Override
     public Integer call() throws InterruptedException {

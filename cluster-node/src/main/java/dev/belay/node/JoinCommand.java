@@ -1,5 +1,6 @@
 package dev.belay.node;
 
+import java.util.function.Predicate;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
@@ -70,7 +71,15 @@ public final class JoinCommand implements Callable<Integer> {
             description = "Take the place of this node, which is removed from the cluster")
     private Optional<String> insteadOf = Optional.empty();
 
-    @Mixin private MachineOptions machine = new MachineOptions();
+    @Mixin private final MachineOptions machine;
+
+    public JoinCommand() {
+        this(ThisMachine::has);
+    }
+
+    JoinCommand(Predicate<String> isOwnAddress) {
+        machine = new MachineOptions(isOwnAddress);
+    }
 
     @Override
     public Integer call() throws InterruptedException {

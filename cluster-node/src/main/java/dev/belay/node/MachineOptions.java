@@ -1,5 +1,6 @@
 package dev.belay.node;
 
+import java.util.function.Predicate;
 import dev.belay.model.ServerName;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -28,6 +29,15 @@ final class MachineOptions {
             description = "The node's configuration, default ${DEFAULT-VALUE}")
     private Path config = Path.of(NodeCommand.USUAL_CONFIG);
 
+    private final Predicate<String> isOwn;
+
+    /**
+     * @param isOwn whether an address is one of this machine's
+     */
+    MachineOptions(Predicate<String> isOwn) {
+        this.isOwn = isOwn;
+    }
+
     /** What finds an address when nobody named one. */
     interface Search {
         String find() throws IOException;
@@ -42,6 +52,12 @@ final class MachineOptions {
     }
 
     String address(Search otherwise) throws IOException {
-        return ThisMachine.checked(address.isPresent() ? address.get() : otherwise.find());
+        var own = ThisMachine.checked(address.isPresent() ? address.get() : otherwise.find());
+        if (!isOwn.test(own)) {
+            throw new ThisMachine.Refusal(
+                    "--address: %s is none of this machine's. See which it has: ip address"
+                            .formatted(own));
+        }
+        return own;
     }
 }

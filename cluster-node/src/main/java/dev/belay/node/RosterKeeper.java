@@ -84,7 +84,11 @@ final class RosterKeeper {
             found();
         }
         // This node's copy may be old, so only the list itself knows whether that is new.
-        if (voters > 0 && roster.isFounded() && isTaken(new RosterInput.Choose(voters))) {
+        // Missing voters could be most of those that are left when fewer vote.
+        if (voters > 0
+                && roster.isFounded()
+                && settings.directory().missingVoters(model::isReachable).isEmpty()
+                && isTaken(new RosterInput.Choose(voters))) {
             LOG.info("{} nodes vote where there are as many, as cluster.voters says", voters);
             voters = 0;
         }

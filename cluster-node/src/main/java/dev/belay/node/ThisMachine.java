@@ -1,5 +1,7 @@
 package dev.belay.node;
 
+import java.net.InetSocketAddress;
+import java.net.DatagramSocket;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
@@ -160,6 +162,15 @@ final class ThisMachine {
                     && Stream.of("docker", "veth", "virbr", "br-", "belay0")
                             .noneMatch(card.getName()::startsWith);
         } catch (IOException e) {
+            return false;
+        }
+    }
+
+    /** Whether a node on this machine could listen there. */
+    static boolean has(String address) {
+        try (var _ = new DatagramSocket(new InetSocketAddress(HostAddress.alone(address), 0))) {
+            return true;
+        } catch (IOException _) {
             return false;
         }
     }

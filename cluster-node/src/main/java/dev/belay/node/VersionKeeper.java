@@ -97,11 +97,14 @@ final class VersionKeeper implements AutoCloseable {
             return;
         }
         rise = rise.look(version, names(), builds(), now());
-        var wait = hasVms.getAsBoolean() ? patience : WITHOUT_VMS;
-        if (rise.isDue(now(), wait) && journal.isLeader()) {
+        if (rise.isDue(now(), patienceNow()) && journal.isLeader()) {
             LOG.info("all nodes speak version {}, so the cluster gets it", version + 1);
             raise(version + 1);
         }
+    }
+
+    private Duration patienceNow() {
+        return hasVms.getAsBoolean() ? patience : WITHOUT_VMS;
     }
 
     /** All nodes remember it first: one that goes back from here on would not start. */
@@ -192,7 +195,7 @@ final class VersionKeeper implements AutoCloseable {
                 version,
                 version == ClusterVersion.NEWEST ? Optional.empty() : Optional.of(version + 1),
                 rise.since().map(from -> Instant.now().minus(now().minus(from))),
-                patience,
+                patienceNow(),
                 names().stream()
                         .map(node -> new Versions.Node(node, Optional.ofNullable(builds.get(node))))
                         .toList());

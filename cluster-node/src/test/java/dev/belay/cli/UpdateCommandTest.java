@@ -31,6 +31,8 @@ class UpdateCommandTest {
     private int restarts;
     private Optional<InstalledVersions> versions = Optional.empty();
     private NeededVersion needed = NeededVersion.NONE;
+    private List<String> newSettings = List.of();
+    private Optional<Path> runsFrom = Optional.empty();
 
     @AfterEach
     void close() {
@@ -57,12 +59,7 @@ class UpdateCommandTest {
     /** Another node could not note it, so the journal knows nothing of it yet. */
     @Test
     void thereIsNoWayBackOnceThisNodeHasNotedTheNextVersion(@TempDir Path home) throws IOException {
-        for (var version : List.of("0.2.0", "0.3.0")) {
-            Files.createDirectories(home.resolve("run").resolve(version));
-        }
-        Files.writeString(home.resolve("run/0.2.0/speaks"), "2");
-        Files.createSymbolicLink(home.resolve("previous"), Path.of("run/0.2.0"));
-        versions = Optional.of(new InstalledVersions(home));
+        install(home);
         needed = new NeededVersion(3, "0.3.0");
 
         assertThat(update("--back")).isEqualTo(1);
@@ -70,6 +67,57 @@ class UpdateCommandTest {
                 .contains("no way back to 0.2.0", "has noted", "belay update --finish");
         assertThat(restarts).isZero();
         assertThat(home.resolve("current")).doesNotExist();
+    }
+
+    private void install(Path home) throws IOException {
+        for (var version : List.of("0.2.0", "0.3.0")) {
+            Files.createDirectories(home.resolve("run").resolve(version));
+        }
+        Files.writeString(home.resolve("run/0.2.0/speaks"), "2");
+        Files.createSymbolicLink(home.resolve("previous"), Path.of("run/0.2.0"));
+        versions = Optional.of(new InstalledVersions(home));
+    }
+
+    @Test
+    void thereIsNoWayBackWithASettingThatCameLater(@TempDir Path home) throws IOException {
+        install(home);
+        newSettings = List.of("belay.alerts.webhook");
+
+        assertThat(update("--back")).isEqualTo(1);
+        assertThat(err.toString()).contains("0.2.0 does not know belay.alerts.webhook");
+        assertThat(restarts).isZero();
+        assertThat(home.resolve("current")).doesNotExist();
+    }
+
+    @Test
+    void aNodeThatIsBackAlreadyIsNotRestarted(@TempDir Path home) throws IOException {
+        install(home);
+        runsFrom = Optional.of(Path.of("0.2.0"));
+
+        assertThat(update("--back")).as(err.toString()).isZero();
+        assertThat(err.toString()).contains("has 0.2.0 already");
+        assertThat(restarts).isZero();
+    }
+
+    @Test
+    void aProcessWhoseJarsWereBuiltAnewDoesNotRunFromThem(@TempDir Path target) throws IOException {
+        var jar = Files.createDirectory(target.toRealPath().resolve("lib")).resolve("belay.jar");
+        Files.writeString(jar, "old");
+        var process =
+                new ProcessBuilder("sh", "-c", "exec 3<\"$0\"; echo; read line", jar.toString())
+                        .start();
+        try {
+            assertThat(process.getInputStream().read()).isEqualTo('\n');
+            var seen = Path.of("/proc/" + process.pid());
+            assertThat(SystemdNode.runsFrom(seen, target)).isTrue();
+
+            Files.delete(jar);
+            Files.writeString(jar, "new");
+
+            assertThat(SystemdNode.runsFrom(seen, target)).isFalse();
+        } finally {
+            process.destroyForcibly();
+        }
     }
 
     @Test
@@ -131,7 +179,12 @@ class UpdateCommandTest {
                 new NodeService() {
                     @Override
                     public boolean runsFrom(Path folder) {
-                        return false;
+                        return runsFrom.filter(folder::endsWith).isPresent();
+                    }
+
+                    @Override
+                    public List<String> settingsUnknownTo(Path folder) {
+                        return newSettings;
                     }
 
                     @Override

@@ -125,17 +125,43 @@ class JoinCommandTest {
     void theFirstServerIsAClusterOfOneAndJoinsNoOther() throws IOException {
         var delta = configuration("delta");
 
-        assertThat(run(new InitCommand(), delta, "--name", "delta", "--address", "10.0.0.14"))
+        assertThat(run(new InitCommand(_ -> true), delta, "--name", "delta", "--address", "10.0.0.14"))
                 .isZero();
 
         assertThat(said.toString()).contains("delta is a cluster of one");
         var settings = NodeSettings.load(delta);
         assertThat(settings.self().voter()).isTrue();
         assertThat(settings.roster().orElseThrow().founds()).isTrue();
-        assertThat(run(new InitCommand(), delta, "--name", "delta", "--address", "10.0.0.14"))
+        assertThat(run(new InitCommand(_ -> true), delta, "--name", "delta", "--address", "10.0.0.14"))
                 .isOne();
         assertThat(join(delta, token(), "--name", "delta", "--address", "10.0.0.14")).isOne();
         assertThat(said.toString()).contains("is delta already, of a cluster of 1");
+    }
+
+    @Test
+    void anAddressThatThisMachineLacksChangesNothing() throws IOException {
+        var bravo = configuration("bravo");
+        var typo = "203.0.113.112";
+
+        assertThat(run(new InitCommand(), bravo, "--name", "bravo", "--address", typo)).isOne();
+        assertThat(
+                        run(
+                                new JoinCommand(),
+                                bravo,
+                                "127.0.0.1",
+                                token(),
+                                "--name",
+                                "bravo",
+                                "--address",
+                                typo))
+                .isOne();
+
+        assertThat(said.toString().lines())
+                .hasSize(2)
+                .allMatch(line -> line.contains("none of this machine's"));
+        assertThat(folder.resolve("bravo/cluster.json")).doesNotExist();
+        assertThat(admin.roster.nodes()).hasSize(1);
+        assertThat(ThisMachine.has("127.0.0.1")).isTrue();
     }
 
     @Test
@@ -144,7 +170,7 @@ class JoinCommandTest {
 
         assertThat(
                         run(
-                                new InitCommand(),
+                                new InitCommand(_ -> true),
                                 delta,
                                 "--encrypted",
                                 "--name",
@@ -163,11 +189,11 @@ class JoinCommandTest {
         var sixth = configuration("sixth");
         var plain = configuration("plain");
 
-        assertThat(run(new InitCommand(), sixth, "--name", "sixth", "--address", "2001:db8::16"))
+        assertThat(run(new InitCommand(_ -> true), sixth, "--name", "sixth", "--address", "2001:db8::16"))
                 .isZero();
         assertThat(
                         run(
-                                new InitCommand(),
+                                new InitCommand(_ -> true),
                                 plain,
                                 "--unencrypted",
                                 "--name",
@@ -229,7 +255,7 @@ class JoinCommandTest {
         words[0] = "127.0.0.1";
         words[1] = token;
         System.arraycopy(more, 0, words, 2, more.length);
-        return run(new JoinCommand(), config, words);
+        return run(new JoinCommand(_ -> true), config, words);
     }
 
     private int run(Object command, Path config, String... words) {

@@ -85,7 +85,10 @@ public final class RosterLife {
                 roster.invitations().stream()
                         .filter(one -> one.hash().equals(join.hash()))
                         .findFirst();
-        if (known.isPresent() && known.get().usedBy().equals(Optional.of(join.name()))) {
+        // An answer may get lost. Whoever asks again much later has lost its data instead.
+        if (known.isPresent()
+                && known.get().usedBy().equals(Optional.of(join.name()))
+                && known.get().end().isAfter(at)) {
             return roster.node(join.name())
                     .filter(node -> node.address().equals(join.address()))
                     .<Decision<RosterEvent, Void>>map(_ -> new Ignored<>("it has joined"))

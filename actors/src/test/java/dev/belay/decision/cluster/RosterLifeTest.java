@@ -103,6 +103,9 @@ class RosterLifeTest {
         assertThat(roster).isEqualTo(joined);
         assertThat(ask("one", "charlie", "10.0.0.3")).get().asString().contains("used by bravo");
         assertThat(ask("one", "bravo", "10.0.0.3")).get().asString().contains("another machine");
+
+        now = START.plus(Duration.ofMinutes(61));
+        assertThat(ask("one", "bravo", "10.0.0.2")).get().asString().contains("used by bravo");
     }
 
     @Test

@@ -28,6 +28,7 @@ class JoinTest {
                 .contains("You are ada, viewer, on this machine for 30 days.")
                 .contains("a stranger gets 401")
                 .contains("alpha alone has a vote")
+                .contains("witness has to go on voting while alpha is missing")
                 .endsWith("bravo votes alone");
         assertThat(MEMBER.matcher(said).results()).as("machines that joined").hasSize(3);
     }

@@ -23,11 +23,16 @@ public final class ReleasedBuild extends URLClassLoader {
      * @param commit the folder of its jars among the test resources
      */
     public static ReleasedBuild of(String commit) {
-        try (var files = Files.list(RELEASED.resolve(commit).resolve("jars"))) {
+        try (var files = Files.list(jars(commit))) {
             return new ReleasedBuild(files.map(ReleasedBuild::url).toArray(URL[]::new));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    /** The folder with the jars of that release. */
+    public static Path jars(String commit) {
+        return RELEASED.resolve(commit).resolve("jars");
     }
 
     private static URL url(Path jar) {

@@ -1,0 +1,111 @@
+package dev.belay.installed;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.model.DiskKind;
+import dev.belay.model.DiskSpec;
+import dev.belay.model.Epoch;
+import dev.belay.model.Incarnation;
+import dev.belay.model.NicSpec;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.persistence.kryo.testing.ReleasedBuild;
+import dev.belay.qemu.host.StoredJson;
+import dev.belay.qemu.pair.PairState;
+import dev.belay.qemu.replica.Manifest;
+import java.io.IOException;
+import java.lang.reflect.RecordComponent;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * A node may go back to the last release while its VMs run. Then that release's own classes, which
+ * are at work here, have to understand the settings and the files about those VMs.
+ */
+class ReleasedFilesTest {
+    private static final String RELEASE = "75f8453a";
+
+    @ParameterizedTest
+    @ValueSource(strings = {"package/belay.conf.example", "docker/belay.conf"})
+    void theSettingsThatBelayBringsAreKnownToTheLastRelease(String file) throws IOException {
+        var configuration = Path.of("../deployment", file);
+
+        assertThat(configuration).exists();
+        assertThat(NewSettings.in(configuration, ReleasedBuild.jars(RELEASE))).isEmpty();
+    }
+
+    @Test
+    void aSettingThatCameLaterIsFound(@TempDir Path folder) throws IOException {
+        var configuration =
+                Files.writeString(
+                        folder.resolve("belay.conf"),
+                        "belay { lease.duration = 4s, alerts.command = logger, uplinks.br0 = eno2 }");
+
+        assertThat(NewSettings.in(configuration, ReleasedBuild.jars(RELEASE)))
+                .containsExactly("belay.alerts.command");
+    }
+
+    /** The last release would pass over a new component, and fail at a new constant. */
+    @ParameterizedTest
+    @ValueSource(
+            classes = {
+                Manifest.class,
+                Manifest.Phase.class,
+                Manifest.Leashed.class,
+                PairState.class,
+                PairState.Stage.class
+            })
+    void theFilesAboutAVmHaveNothingThatTheLastReleaseLacks(Class<?> type) throws Exception {
+        try (var released = ReleasedBuild.of(RELEASE)) {
+            assertThat(parts(type)).isEqualTo(parts(released.loadClass(type.getName())));
+        }
+    }
+
+    private static List<String> parts(Class<?> type) {
+        return type.isEnum()
+                ? Stream.of(type.getEnumConstants()).map(Object::toString).sorted().toList()
+                : Stream.of(type.getRecordComponents()).map(RecordComponent::getName).toList();
+    }
+
+    @Test
+    void theLastReleaseReadsWhatAVmOfItsKindConsistsOf() throws Exception {
+        var vm = new VmName("web");
+        var spec =
+                VmSpec.of(vm, 128)
+                        .withDisks(
+                                List.of(
+                                        new DiskSpec(
+                                                "root", DiskKind.MIRRORED, Optional.empty(), "", 8)))
+                        .withNics(
+                                List.of(new NicSpec("br0", "52:54:00:00:00:01", Optional.empty())));
+        var right = new RunRight(vm, new Epoch(2), new ServerName("alpha"), new Incarnation(1));
+        var manifest = Manifest.starting(right, spec, List.of("bly0.0"), List.of()).toRunning();
+
+        try (var released = ReleasedBuild.of(RELEASE)) {
+            var json =
+                    (ObjectMapper)
+                            released.loadClass(StoredJson.class.getName())
+                                    .getField("MAPPER")
+                                    .get(null);
+            JsonNode understood =
+                    json.valueToTree(
+                            json.readValue(
+                                    StoredJson.MAPPER.writeValueAsString(manifest),
+                                    released.loadClass(Manifest.class.getName())));
+
+            assertThat(StoredJson.MAPPER.treeToValue(understood, Manifest.class))
+                    .isEqualTo(manifest);
+        }
+    }
+}
