@@ -122,13 +122,18 @@ is_gone() { # MACHINE: its node has ended, and left no tunnel in the kernel
 network
 settings alpha
 encryption=--unencrypted
-[ -z "${BELAY_ENCRYPTED_LABS:-}" ] || encryption=--encrypted
+[ -z "${BELAY_WIREGUARD_GO:-}" ] || encryption=--encrypted
 on alpha "$belay" init "$encryption" --name alpha --config "$folder/alpha.conf"
 run alpha &
 until_true 60 is_ready alpha
 let_a_person_in
+if [ $encryption = --encrypted ]; then
+  on alpha "$belay" cluster encrypt --off
+  on alpha "$belay" cluster encrypt
+fi
 join alpha bravo
 on alpha "$belay" server maintenance alpha
+on alpha "$belay" events --by root
 on bravo "$belay" server remove alpha && exit 1 # it alone has the journal
 on alpha "$belay" server activate alpha
 join alpha witness --witness
@@ -144,10 +149,10 @@ until_true 60 grep -qE "voters are \[bravo.2, delta.4, witness.3\]" "$folder/bra
 
 hears() { on delta timeout 1 bash -c 'exec 3<>/dev/tcp/10.77.0.12/7355' 2>"$folder/heard"; } # does bravo hear delta's machine?
 is_deaf() { ! hears; }
-[ -z "${BELAY_ENCRYPTED_LABS:-}" ] || until_true 60 hears
+[ $encryption = --unencrypted ] || until_true 60 hears
 on bravo "$belay" server maintenance delta
 on bravo "$belay" server remove delta
 until_true 60 are bravo "bravo=up=true witness=up=false"
-[ -z "${BELAY_ENCRYPTED_LABS:-}" ] || until_true 60 is_deaf
+[ $encryption = --unencrypted ] || until_true 60 is_deaf
 until_true 60 is_gone delta
 echo "bravo votes alone"

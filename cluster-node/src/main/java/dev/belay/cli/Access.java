@@ -21,7 +21,7 @@ final class Access {
             paramLabel = "<file>",
             scope = ScopeType.INHERIT,
             description =
-                    "Holds the token that a node on another machine asks for. Default: $BELAY_TOKEN, the token itself, else $BELAY_TOKEN_FILE, else "
+                    "Holds the token that a node on another machine asks for. Default: $BELAY_TOKEN, the token itself, else $BELAY_TOKEN_FILE, else your login, else "
                             + TOKEN)
     private Optional<Path> tokenFile = Optional.empty();
 

@@ -193,7 +193,7 @@ final class ClusterCommand {
             return off
                     ? "%s %s off, so the others speak encrypted until it is back."
                             .formatted(join(away), away.size() == 1 ? "is" : "are")
-                    : "%s %s off, so the ports stay open until it is back. The others hear each other encrypted already."
+                    : "%s %s off, so the ports stay open until it is back. Encryption is whole only then; repeat this command to see it."
                             .formatted(join(away), away.size() == 1 ? "is" : "are");
         }
         throw new CliException(

@@ -125,12 +125,21 @@ final class LoginCommand implements Callable<Integer> {
                         .filter(it -> it.contains("."))
                         .map(it -> it.substring(it.indexOf('.') + 1))
                         .or(() -> fingerprint)
-                        .map(Fingerprint::typed)
-                        .or(() -> logins.certificate(node));
+                        .map(Fingerprint::typed);
         if (known.isPresent()) {
             return known;
         }
         var shown = unknown(node);
+        var before = logins.certificate(node);
+        if (shown.equals(before)) {
+            return shown;
+        }
+        if (shown.isPresent() && before.isPresent()) {
+            spec.commandLine()
+                    .getErr()
+                    .println(
+                            "WARNING: this is another certificate than at your last login. Either the machine was replaced, or somebody stands between.");
+        }
         if (shown.isPresent() && !isRight(shown.get(), lines)) {
             throw new CliException(
                     "%s shows a certificate that nobody vouches for. Nothing was sent."

@@ -91,6 +91,11 @@ record Caller(
         return may.isFor(vm.value());
     }
 
+    /** A VM's name as an answer to them may have it. */
+    String shown(VmName vm) {
+        return mayAskFor(vm) ? vm.value() : "(somebody else's)";
+    }
+
     /** Specifications of the VMs for which their role holds. */
     List<VmSpec> theirs(Admin admin) {
         return admin.vms().stream()

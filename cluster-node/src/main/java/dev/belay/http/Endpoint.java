@@ -11,9 +11,15 @@ import javax.net.ssl.SSLContext;
  * @param port 0 for any free one
  * @param tls empty: it speaks HTTP, otherwise HTTPS only
  * @param outer where people on other machines log in, if that is elsewhere
+ * @param joinPort the fingerprint of the certificate at the port where machines join, if there is one
  */
 public record Endpoint(
-        String address, int port, Gate gate, Optional<SSLContext> tls, Optional<Outer> outer) {
+        String address,
+        int port,
+        Gate gate,
+        Optional<SSLContext> tls,
+        Optional<Outer> outer,
+        Optional<Fingerprint> joinPort) {
     /**
      * The same port of the address by which other machines reach this node.
      *
@@ -22,17 +28,21 @@ public record Endpoint(
     public record Outer(String address, OwnCertificate certificate) {}
 
     public Endpoint(String address, int port, Gate gate, Optional<SSLContext> tls) {
-        this(address, port, gate, tls, Optional.empty());
+        this(address, port, gate, tls, Optional.empty(), Optional.empty());
     }
 
     public Endpoint with(Outer next) {
-        return new Endpoint(address, port, gate, tls, Optional.of(next));
+        return new Endpoint(address, port, gate, tls, Optional.of(next), joinPort);
+    }
+
+    public Endpoint withJoinPort(Fingerprint certificate) {
+        return new Endpoint(address, port, gate, tls, outer, Optional.of(certificate));
     }
 
     /** The endpoint for other machines. */
     public Optional<Endpoint> outside() {
         return outer.map(it ->
-                new Endpoint(it.address(), port, gate, Optional.of(it.certificate().tls()), outer));
+                new Endpoint(it.address(), port, gate, Optional.of(it.certificate().tls()), outer, joinPort));
     }
 
     /** What people have to type to get there; empty: the configuration says it, if anything. */

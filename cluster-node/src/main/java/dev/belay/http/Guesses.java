@@ -1,5 +1,6 @@
 package dev.belay.http;
 
+import java.util.List;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -10,13 +11,17 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Slows down whoever guesses passwords. It counts for a name and an address together, so that
- * nobody locks out somebody else.
+ * nobody locks out somebody else; and for the address alone, so that nobody keeps the node busy with
+ * ever new names.
  */
 final class Guesses {
     private static final Logger LOG = LoggerFactory.getLogger(Guesses.class);
 
     /** People mistype. */
     private static final int FREE = 5;
+
+    /** Several people may sit behind one address. */
+    private static final int FREE_FOR_ALL_NAMES = 20;
 
     private static final Duration PAUSE = Duration.ofSeconds(10);
     private static final long FORGOTTEN = Duration.ofHours(1).toNanos();
@@ -32,7 +37,19 @@ final class Guesses {
     private final LongSupplier nanos;
     private Optional<Long> toldAt = Optional.empty();
 
-    private record Guesser(String name, String address) {}
+    /**
+     * @param name empty: whichever they try
+     */
+    private record Guesser(Optional<String> name, String address) {
+        static List<Guesser> both(String name, String address) {
+            return List.of(
+                    new Guesser(Optional.of(name), address), new Guesser(Optional.empty(), address));
+        }
+
+        int free() {
+            return name.isPresent() ? FREE : FREE_FOR_ALL_NAMES;
+        }
+    }
 
     /**
      * @param last when the last try began
@@ -54,32 +71,40 @@ final class Guesses {
      */
     synchronized Optional<Duration> begin(String name, String address) {
         long now = nanos.getAsLong();
-        var who = new Guesser(name, address);
-        var before =
-                Optional.ofNullable(counts.get(who))
-                        .filter(count -> now - count.last() < FORGOTTEN)
-                        .orElse(new Count(0, now));
-        var since = Duration.ofNanos(now - before.last());
-        if (before.wrong() >= FREE && since.compareTo(PAUSE) < 0) {
-            return Optional.of(PAUSE.minus(since));
+        var both = Guesser.both(name, address);
+        for (var who : both) {
+            var before = count(who, now);
+            var since = Duration.ofNanos(now - before.last());
+            if (before.wrong() >= who.free() && since.compareTo(PAUSE) < 0) {
+                return Optional.of(PAUSE.minus(since));
+            }
         }
-        counts.put(who, new Count(before.wrong() + 1, now));
-        if (counts.size() > MOST) {
+        both.forEach(who -> counts.put(who, new Count(count(who, now).wrong() + 1, now)));
+        while (counts.size() > MOST) {
             counts.remove(counts.keySet().iterator().next());
         }
         return Optional.empty();
     }
 
+    private Count count(Guesser who, long now) {
+        return Optional.ofNullable(counts.get(who))
+                .filter(count -> now - count.last() < FORGOTTEN)
+                .orElse(new Count(0, now));
+    }
+
     /** The try was not taken up after all: its password was compared with none. */
     synchronized void withdraw(String name, String address) {
-        counts.computeIfPresent(
-                new Guesser(name, address),
-                (_, count) ->
-                        count.wrong() > 1 ? new Count(count.wrong() - 1, count.last()) : null);
+        for (var who : Guesser.both(name, address)) {
+            counts.computeIfPresent(
+                    who,
+                    (_, count) ->
+                            count.wrong() > 1 ? new Count(count.wrong() - 1, count.last()) : null);
+        }
     }
 
     synchronized void right(String name, String address) {
-        counts.remove(new Guesser(name, address));
+        withdraw(name, address);
+        counts.remove(new Guesser(Optional.of(name), address));
     }
 
     /**
@@ -90,17 +115,19 @@ final class Guesses {
      */
     synchronized void wrong(String name, boolean isThere, String address) {
         long now = nanos.getAsLong();
-        var count = counts.get(new Guesser(name, address));
-        if (count != null
-                && count.wrong() == FREE
-                && toldAt.filter(at -> now - at < TOLD).isEmpty()) {
-            toldAt = Optional.of(now);
-            LOG.warn(
-                    "{} wrong passwords for {} from {}: from now on it may try once in {} s",
-                    FREE,
-                    isThere ? name : "a name that nobody has",
-                    address,
-                    PAUSE.toSeconds());
+        for (var who : Guesser.both(name, address)) {
+            if (count(who, now).wrong() == who.free()
+                    && toldAt.filter(at -> now - at < TOLD).isEmpty()) {
+                toldAt = Optional.of(now);
+                LOG.warn(
+                        "{} wrong passwords for {} from {}: from now on it may try once in {} s",
+                        who.free(),
+                        who.name()
+                                .map(one -> isThere ? one : "a name that nobody has")
+                                .orElse("several names"),
+                        address,
+                        PAUSE.toSeconds());
+            }
         }
     }
 }

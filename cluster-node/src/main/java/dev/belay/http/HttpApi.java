@@ -59,11 +59,7 @@ public final class HttpApi extends AllDirectives {
         disks = new DiskResource(admin, limits.patience());
         images = new ImageResource(admin, limits.patience());
         servers = new ServerResource(admin, limits.patience());
-        roster =
-                new RosterResource(
-                        admin,
-                        limits.patience(),
-                        endpoint.outer().map(outer -> outer.certificate().fingerprint()));
+        roster = new RosterResource(admin, limits.patience(), endpoint.joinPort());
         events = new EventResource(admin.feed(), limits);
         health = new HealthResource(admin);
         disarming = new DisarmResource(admin, limits.patience());

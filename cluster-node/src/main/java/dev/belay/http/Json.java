@@ -1,5 +1,7 @@
 package dev.belay.http;
 
+import dev.belay.decision.cluster.RosterEvent;
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.annotation.JsonAutoDetect.Visibility;
 import com.fasterxml.jackson.annotation.JsonValue;
 import com.fasterxml.jackson.annotation.PropertyAccessor;
@@ -33,6 +35,8 @@ final class Json {
                     .addMixIn(VmName.class, Text.class)
                     .addMixIn(ServerName.class, Text.class)
                     .addMixIn(Secret.class, Hidden.class)
+                    .addMixIn(RosterEvent.TokenMade.class, WithoutHash.class)
+                    .addMixIn(RosterEvent.NodeAdded.class, WithoutHash.class)
                     .addMixIn(Epoch.class, Number.class)
                     .addMixIn(Incarnation.class, Number.class)
                     .build();
@@ -60,6 +64,9 @@ final class Json {
         @JsonValue
         public abstract String toString();
     }
+
+    @JsonIgnoreProperties("hash")
+    private abstract static class WithoutHash {}
 
     private abstract static class Number {
         @JsonValue

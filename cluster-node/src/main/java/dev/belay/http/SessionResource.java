@@ -117,6 +117,9 @@ final class SessionResource {
                         (HttpEntity.Strict) request.entity(),
                         "name and password",
                         SessionResource::attempt);
+        if (!admin.knowsAccounts()) {
+            throw new ProblemException(Callers.notYet());
+        }
         var word = SecretWords.token();
         return attempt.invitation()
                 .map(invitation -> choose(attempt, invitation, Callers.from(request), word))
@@ -172,7 +175,7 @@ final class SessionResource {
                 .ifPresent(wait -> {
                     throw new ProblemException(
                             Code.TOO_MANY_REQUESTS,
-                            "Several wrong passwords came for this name. Nothing was changed.",
+                            "Several wrong passwords came from this address. Nothing was changed.",
                             "Try again in %d s.".formatted(wait.toSeconds() + 1));
                 });
         var user = admin.accounts().user(name);

@@ -9,7 +9,7 @@ import java.util.stream.Stream;
 final class TakenAddresses {
     private TakenAddresses() {}
 
-    static List<String> warnings(VmSpec spec, Stream<VmSpec> others) {
+    static List<String> warnings(VmSpec spec, Stream<VmSpec> others, Caller caller) {
         return others.filter(other -> !other.name().equals(spec.name()))
                 .flatMap(other ->
                         spec.nics().stream()
@@ -18,7 +18,7 @@ final class TakenAddresses {
                                                 .flatMap(nic -> shared(own, nic))
                                                 .map(what ->
                                                         "VM %s has %s, too, so clients may reach either. Give this one its own."
-                                                                .formatted(other.name(), what))))
+                                                                .formatted(caller.shown(other.name()), what))))
                 .distinct()
                 .toList();
     }

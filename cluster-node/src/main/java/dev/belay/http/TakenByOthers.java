@@ -43,7 +43,7 @@ final class TakenByOthers {
         }
     }
 
-    static List<Fault> faults(VmSpec spec, Collection<Other> others) {
+    static List<Fault> faults(VmSpec spec, Collection<Other> others, Caller caller) {
         var servers = Set.copyOf(spec.placement().only());
         var faults = new ArrayList<Fault>();
         for (var other : others) {
@@ -65,7 +65,7 @@ final class TakenByOthers {
                                     "nics[%d].mac".formatted(k),
                                     "the VM '%s' has %s on %s already: neither would be reached well. Give this one its own, or none, and Belay makes one"
                                             .formatted(
-                                                    other.spec().name(), own.mac(), own.bridge())));
+                                                    caller.shown(other.spec().name()), own.mac(), own.bridge())));
                 }
             }
         }

@@ -36,7 +36,7 @@ import org.apache.pekko.http.javadsl.model.headers.Location;
  * @param most how many VMs there may be; somebody who asks two nodes at the same time may get some
  *     more
  */
-record VmCreation(Admin admin, Carrier carrier, ServerFit servers, int most, Requests requests) {
+record VmCreation(Admin admin, Carrier carrier, ServerFit servers, int most, Requests requests, Caller caller) {
     /** The cluster's first version whose nodes know of screens. */
     private static final int SCREENS_SINCE = 2;
 
@@ -60,7 +60,6 @@ record VmCreation(Admin admin, Carrier carrier, ServerFit servers, int most, Req
         boolean ifMissing = query.flag("ifMissing", false);
         var specs =
                 withImages(disks.known(RequestBody.specs((HttpEntity.Strict) request.entity())));
-        var caller = Caller.of(request);
         var theirs = caller.theirs(admin);
         specs.all().forEach(spec -> SpecLimits.check(caller, spec, Optional.empty(), theirs));
         disks.from().ifPresent(caller::mustBeFor);
@@ -197,7 +196,8 @@ record VmCreation(Admin admin, Carrier carrier, ServerFit servers, int most, Req
                         Stream.concat(
                                         admin.vms().stream().map(Other::of),
                                         together.stream().map(Other::of))
-                                .toList());
+                                .toList(),
+                        caller);
         if (!faults.isEmpty()) {
             throw RequestBody.invalid(Code.INVALID_SPEC, faults);
         }
@@ -213,7 +213,7 @@ record VmCreation(Admin admin, Carrier carrier, ServerFit servers, int most, Req
             VmSpec spec, List<VmSpec> together, Map<ServerName, Fitness> answers) {
         var others = admin.vms().stream().map(other -> other.vm().spec());
         return Stream.of(
-                        TakenAddresses.warnings(spec, Stream.concat(others, together.stream())),
+                        TakenAddresses.warnings(spec, Stream.concat(others, together.stream()), caller),
                         TakenByOthers.warnings(spec, admin.vms()),
                         ServerFit.warnings(spec, answers))
                 .flatMap(List::stream)

@@ -51,7 +51,7 @@ final class VmResource {
         this.caller = caller;
         this.carrier = new Carrier(limits.patience());
         this.creation =
-                new VmCreation(admin, carrier, new ServerFit(admin), limits.vms(), this::carry);
+                new VmCreation(admin, carrier, new ServerFit(admin), limits.vms(), this::carry, caller);
         this.changes = new VmChange(admin, creation);
     }
 
@@ -180,9 +180,9 @@ final class VmResource {
                     throw new ProblemException(
                             Code.CONFLICT,
                             "VM '%s' cannot start, as VM '%s' uses a disk of it."
-                                            .formatted(name, other)
+                                            .formatted(name, caller.shown(other))
                                     + UNCHANGED,
-                            "Stop that one first: belay vm stop %s --wait".formatted(other));
+                            "Stop that one first: belay vm stop %s --wait".formatted(caller.shown(other)));
                 });
     }
 

@@ -86,7 +86,7 @@ final class EncryptionKeeper {
         boolean allRead = others.stream().allMatch(model::isReachable);
         others.addAll(farewells.look(tunnel.removed(known, nodes), this::voters));
         tunnel.follow(self, known, others, allRead);
-        var told = tunnel.told(self, others.size());
+        var told = tunnel.told(self, others.size(), known.wanted());
         if (told.isPresent() && !known.of(self).equals(told)) {
             say(new EncryptionInput.Tell(told.get()));
         } else if (journal.isLeader()

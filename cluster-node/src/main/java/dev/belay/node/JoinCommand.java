@@ -145,7 +145,12 @@ public final class JoinCommand implements Callable<Integer> {
             throws IOException, InterruptedException {
         var body = new HashMap<String, Object>();
         int dot = token.indexOf('.');
-        body.put("token", dot < 0 ? token : token.substring(0, dot));
+        if (dot < 0) {
+            // Without the fingerprint behind the dot anybody could stand between, and take it.
+            throw new Refusal(
+                    "This token is cut short. Enter the command as 'belay server add' printed it");
+        }
+        body.put("token", token.substring(0, dot));
         body.put("name", self.value());
         body.put("address", own);
         body.put("witness", witness);
@@ -167,12 +172,7 @@ public final class JoinCommand implements Callable<Integer> {
                                         ConfigValueFactory.fromMap(body)
                                                 .render(ConfigRenderOptions.concise())))
                         .build();
-        // Without the node's fingerprint only those who do no more than listen learn nothing.
-        var trust =
-                Trust.only(
-                        dot < 0
-                                ? Optional.empty()
-                                : Optional.of(Fingerprint.typed(token.substring(dot + 1))));
+        var trust = Trust.only(Optional.of(Fingerprint.typed(token.substring(dot + 1))));
         try (var client =
                 HttpClient.newBuilder().connectTimeout(PATIENCE).sslContext(trust).build()) {
             var answer = client.send(request, BodyHandlers.ofString());

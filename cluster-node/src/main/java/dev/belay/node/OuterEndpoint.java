@@ -34,10 +34,13 @@ final class OuterEndpoint {
     /** The configured endpoint, and where people on other machines log in. */
     static Endpoint named(NodeSettings settings) {
         var endpoint = settings.endpoint();
-        if (!endpoint.isPlainLoopback() || endpoint.port() == 0) {
+        var address = HostAddress.alone(settings.self().address());
+        // A trial's only node has no other address than the one on which it listens already.
+        if (!endpoint.isPlainLoopback()
+                || endpoint.port() == 0
+                || address.equals(endpoint.address())) {
             return endpoint;
         }
-        var address = HostAddress.alone(settings.self().address());
         try {
             return endpoint.with(
                     new Endpoint.Outer(

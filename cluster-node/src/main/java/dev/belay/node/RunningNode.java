@@ -1,5 +1,6 @@
 package dev.belay.node;
 
+import dev.belay.http.Fingerprint;
 import dev.belay.clock.BootClock;
 import dev.belay.clock.PauseWatch;
 import dev.belay.cluster.Build;
@@ -522,7 +523,12 @@ public final class RunningNode {
                     monthly.close();
                     drills.close();
                 });
-        var endpoint = OuterEndpoint.named(settings);
+        var named = OuterEndpoint.named(settings);
+        var endpoint =
+                settings.roster()
+                        .flatMap(_ -> letOthersJoin(settings, system, admin))
+                        .map(named::withJoinPort)
+                        .orElse(named);
         serve(endpoint, system, admin);
         endpoint.outside()
                 .map(outside -> OuterEndpoint.keep(system, outside, admin))
@@ -530,9 +536,6 @@ public final class RunningNode {
                     watch.start();
                     system.getWhenTerminated().whenComplete((_, _) -> watch.close());
                 });
-        if (settings.roster().isPresent()) {
-            letOthersJoin(settings, system, admin);
-        }
         agentWatch.start();
         alerts.start();
         return new RunningNode(system, wiring);
@@ -593,7 +596,8 @@ public final class RunningNode {
         LastWords.halt(VOTER_FORGOT);
     }
 
-    private static void letOthersJoin(
+    /** Opens the port for that, and tells the fingerprint of its certificate. */
+    private static Optional<Fingerprint> letOthersJoin(
             NodeSettings settings, ActorSystem<?> system, ClusterAdmin admin) {
         var address = HostAddress.alone(settings.self().address());
         int port = settings.number("cluster.join-port");
@@ -607,7 +611,7 @@ public final class RunningNode {
                             Instant.now());
         } catch (IOException e) {
             LOG.error("no machine can join at this node: {}", e.toString());
-            return;
+            return Optional.empty();
         }
         JoinPort.open(system, address, port, admin, certificate)
                 .whenComplete((_, failure) -> {
@@ -619,6 +623,7 @@ public final class RunningNode {
                                 failure.toString());
                     }
                 });
+        return Optional.of(certificate.fingerprint());
     }
 
     /**

@@ -119,11 +119,22 @@ public final class Tunnel {
     /** Makes this node's key at its first start, and the tunnel if there is a plan for one. */
     public synchronized void start() {
         try {
-            key = Optional.of(TunnelKey.of(site.key()));
-            nextKey = begunBefore();
             plan = TunnelPlan.read(site.peers());
         } catch (IOException e) {
+            LOG.error(
+                    "this node does not know whom it may hear, so its ports are closed: {}. If the nodes speak readably, remove that file; otherwise see 'Keys' in security.md",
+                    e.getMessage());
+            plan = TunnelPlan.UNKNOWN;
+        }
+        try {
+            key = Optional.of(TunnelKey.of(site.key()));
+            nextKey = begunBefore();
+        } catch (IOException e) {
             LOG.error("this node has no tunnel: {}", e.getMessage());
+        }
+        if (key.isEmpty() || plan.equals(TunnelPlan.UNKNOWN)) {
+            // A tunnel that the kernel still has lets this node read in the journal what it lacks.
+            keepPorts();
             return;
         }
         if (plan.peers().isEmpty()) {
@@ -420,11 +431,13 @@ public final class Tunnel {
      * What this node tells of itself; empty: it has no key, as its disk is full, say.
      *
      * @param others how many other nodes there are
+     * @param wanted whether the cluster is to speak encrypted
      */
-    public synchronized Optional<NodeKey> told(ServerName self, int others) {
+    public synchronized Optional<NodeKey> told(ServerName self, int others, boolean wanted) {
         boolean speaksToAll =
                 others == 0
-                        || (isMade
+                        ? wanted
+                        : (isMade
                                 && plan.peers().size() == others
                                 && plan.peers().stream().allMatch(TunnelPeer::speaks));
         if (half.isEmpty()) {

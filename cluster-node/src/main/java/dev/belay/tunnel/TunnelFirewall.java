@@ -157,6 +157,7 @@ public final class TunnelFirewall {
             type filter hook output priority -10; policy accept;
             meta skuid 0 accept
             oifname { "lo", "%2$s" } tcp dport { %3$s } reject with tcp reset
+            oifname { "lo", "%2$s" } meta skuid != 0 udp dport %4$d drop
             oifname "%2$s" tcp dport %6$s tcp flags & (syn | ack) == syn reject with tcp reset
             ip daddr %5$s tcp dport %6$s tcp flags & (syn | ack) == syn reject with tcp reset
           }

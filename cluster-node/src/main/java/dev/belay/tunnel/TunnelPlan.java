@@ -34,6 +34,9 @@ public record TunnelPlan(long changes, List<TunnelPeer> peers, boolean closed) {
      */
     public static final TunnelPlan OF_A_FOUNDER = new TunnelPlan(0, List.of(), true);
 
+    /** What a node has whose file is damaged: any word of the journal is newer than that. */
+    static final TunnelPlan UNKNOWN = new TunnelPlan(-1, List.of(), true);
+
     private static final Comparator<TunnelPeer> BY_NAME = Comparator.comparing(TunnelPeer::name);
 
     private static final String CHANGES = "changes ";

@@ -6,7 +6,8 @@ info:
     Keeps virtual machines running when the servers under them fail. Every node serves this, and any node answers for
     any VM. The page api.md of Belay's manual has examples. Times are ISO 8601 in UTC. Fields are
     always there; what does not exist is null. A query parameter that a path does not know is refused. Where a node
-    has a token, who asks from another machine must send it. Without it, a request that a web page of another site may
+    has a token, who asks from another machine must send it; once there are accounts, everybody but root on the node must
+    send that, a login or a program's token. Without any, a request that a web page of another site may
     have sent is refused (foreign-page): an order whose Origin is not its Host, or without HTTPS any request to a name
     that the node does not know. Each operation's x-role is the least that may call it: viewer, operator or admin, of
     which each may do all that those before it may; anybody, a stranger too.
@@ -1053,7 +1054,7 @@ paths:
         default: {$ref: '#/components/responses/Failure'}
 components:
   securitySchemes:
-    token: {type: http, scheme: bearer, description: what stands in the file that belay.http.token-file names on the node}
+    token: {type: http, scheme: bearer, description: "a login, a token of belay token create, or what stands in the file that belay.http.token-file names on the node"}
   parameters:
     vm: {name: name, in: path, required: true, description: the VM's name, schema: {$ref: '#/components/schemas/VmName'}}
     account: {name: name, in: path, required: true, description: that of a user or token, schema: {type: string}}

@@ -119,6 +119,16 @@ class LoginTest {
             var full = word + "." + certificate.fingerprint();
             assertThat(belay("correct horse\n", "login", address, full)).isZero();
             assertThat(belay("", "vm", "list")).as(said.toString()).isZero();
+            assertThat(belay("correct horse\n", "login", address, "--user", "ada"))
+                    .as(said.toString())
+                    .isZero();
+
+            var kept = home.resolve(".config/belay/logins.json");
+            Files.writeString(
+                    kept,
+                    Files.readString(kept).replace(certificate.fingerprint().toString(), "other"));
+            assertThat(belay("correct horse\n", "login", address, "--user", "ada")).isEqualTo(1);
+            assertThat(said.toString()).contains("another certificate", "--fingerprint");
         }
     }
 

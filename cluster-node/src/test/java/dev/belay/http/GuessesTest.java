@@ -32,6 +32,24 @@ class GuessesTest {
     }
 
     @Test
+    void everNewNamesDoNotHelp() {
+        for (int i = 0; i < 20; i++) {
+            assertThat(mayTry("name" + i, HERE)).isTrue();
+        }
+
+        assertThat(mayTry("another", HERE)).isFalse();
+        assertThat(mayTry("another", "192.0.2.8")).isTrue();
+    }
+
+    @Test
+    void manyMayLogInFromOneAddress() {
+        for (int i = 0; i < 50; i++) {
+            assertThat(mayTry("name" + i, HERE)).isTrue();
+            guesses.right("name" + i, HERE);
+        }
+    }
+
+    @Test
     void nobodyElseIsLockedOut() {
         for (int i = 0; i < 9; i++) {
             guesses.begin("ada", HERE);

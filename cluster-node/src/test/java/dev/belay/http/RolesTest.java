@@ -250,6 +250,37 @@ class RolesTest {
         }
     }
 
+    @Test
+    void whoeverHasAnAddressAlreadyIsNotNamedToWhoMayNotSeeIt() throws Exception {
+        var spec =
+                """
+                {"name": "%s", "memoryMiB": 128,
+                 "disks": [{"name": "root", "kind": "mirrored", "sizeMiB": 8}],
+                 "nics": [{"bridge": "br0", "address": "192.0.2.7", "mac": "52:54:00:00:00:0%d"}]}
+                """;
+        answer(create(spec.formatted("shop", 1)), "admin", ELSEWHERE);
+        answer(create(spec.formatted("web1", 2)), "admin", ELSEWHERE);
+
+        assertThat(text(answer(create(spec.formatted("web2", 1)), LIMITED, ELSEWHERE)))
+                .contains("somebody else's", "52:54:00:00:00:01")
+                .doesNotContain("shop");
+        assertThat(text(answer(create(spec.formatted("web2", 3)), LIMITED, ELSEWHERE)))
+                .contains("somebody else's", "VM web1 has the address")
+                .doesNotContain("shop");
+    }
+
+    @Test
+    void aNodeThatHasNotReadTheAccountsYetCallsNoPasswordWrong() throws Exception {
+        admin.knowsAccounts = false;
+        var login =
+                HttpRequest.POST("/api/v1/session")
+                        .withEntity(
+                                ContentTypes.APPLICATION_JSON,
+                                "{\"name\": \"ada\", \"password\": \"correct horse\"}");
+
+        assertThat(text(answer(login, "", ELSEWHERE))).contains("does not know yet");
+    }
+
     private static String text(HttpResponse response) {
         var entity =
                 response.entity()

@@ -25,7 +25,7 @@ class TakenAddressesTest {
     }
 
     private static List<String> warnings(VmSpec spec) {
-        return TakenAddresses.warnings(spec, Stream.of(WEB));
+        return TakenAddresses.warnings(spec, Stream.of(WEB), Caller.ROOT);
     }
 
     private static VmSpec vm(String name, String bridge, String mac, String address) {

@@ -77,19 +77,14 @@ class JoinCommandTest {
     void theTokenGoesToTheNodeAloneThatMadeIt() throws IOException {
         var bravo = configuration("bravo");
         var token = token();
+        var cut = token.substring(0, token.indexOf('.'));
 
-        assertThat(join(bravo, token + ".0ther", "--name", "bravo", "--address", "10.0.0.12"))
+        assertThat(join(bravo, cut + ".0ther", "--name", "bravo", "--address", "10.0.0.12"))
                 .isOne();
         assertThat(said.toString()).contains("not the node that gave you this token");
-        assertThat(
-                        join(
-                                bravo,
-                                token + "." + fingerprint,
-                                "--name",
-                                "bravo",
-                                "--address",
-                                "10.0.0.12"))
-                .isZero();
+        assertThat(join(bravo, cut, "--name", "bravo", "--address", "10.0.0.12")).isOne();
+        assertThat(said.toString()).contains("cut short");
+        assertThat(join(bravo, token, "--name", "bravo", "--address", "10.0.0.12")).isZero();
     }
 
     /** The answer got lost: the machine knows of nothing, and asks again. */
@@ -110,7 +105,7 @@ class JoinCommandTest {
     void whoIsRefusedHasNothingOnItsDisk() throws IOException {
         var bravo = configuration("bravo");
 
-        assertThat(join(bravo, "foreign", "--name", "bravo", "--address", "10.0.0.12")).isOne();
+        assertThat(join(bravo, "foreign." + fingerprint, "--name", "bravo", "--address", "10.0.0.12")).isOne();
         assertThat(said.toString()).contains("not one of this cluster", "belay server add");
         assertThat(join(bravo, token(), "--name", "alpha", "--address", "10.0.0.12")).isOne();
         assertThat(join(bravo, token(), "--name", "bravo", "--address", "10.0.0.11")).isOne();
@@ -234,7 +229,7 @@ class JoinCommandTest {
                                     .POST(HttpRequest.BodyPublishers.noBody())
                                     .build(),
                             BodyHandlers.ofString());
-            return com.typesafe.config.ConfigFactory.parseString(answer.body()).getString("token");
+            return com.typesafe.config.ConfigFactory.parseString(answer.body()).getString("token") + "." + fingerprint;
         } catch (IOException | InterruptedException e) {
             throw new IllegalStateException(e);
         }

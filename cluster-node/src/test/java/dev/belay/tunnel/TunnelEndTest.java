@@ -1,5 +1,8 @@
 package dev.belay.tunnel;
 
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import java.nio.file.Files;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.cluster.Encryption;
@@ -128,11 +131,11 @@ class TunnelEndTest {
 
             way = "eth0";
             tunnel.follow(ALPHA, journal(Optional.empty(), List.of()), OTHERS, true);
-            assertThat(tunnel.told(ALPHA, 1)).map(NodeKey::speaks).contains(false);
+            assertThat(tunnel.told(ALPHA, 1, true)).map(NodeKey::speaks).contains(false);
 
             way = "belay0";
             tunnel.follow(ALPHA, journal(Optional.empty(), List.of()), OTHERS, true);
-            assertThat(tunnel.told(ALPHA, 1)).map(NodeKey::speaks).contains(true);
+            assertThat(tunnel.told(ALPHA, 1, true)).map(NodeKey::speaks).contains(true);
         }
     }
 
@@ -143,19 +146,19 @@ class TunnelEndTest {
         var tunnel = tunnel();
         tunnel.start();
         tunnel.follow(ALPHA, journal(Optional.empty(), List.of(ALPHA)), OTHERS, true);
-        var before = tunnel.told(ALPHA, 1);
+        var before = tunnel.told(ALPHA, 1, true);
         assertThat(before.flatMap(NodeKey::next)).isPresent();
 
         var asked = journal(before, List.of());
         for (int i = 0; i < 100; i++) {
             tunnel.follow(ALPHA, asked, OTHERS, i % 10 != 0);
         }
-        assertThat(tunnel.told(ALPHA, 1).map(NodeKey::key)).isEqualTo(before.map(NodeKey::key));
+        assertThat(tunnel.told(ALPHA, 1, true).map(NodeKey::key)).isEqualTo(before.map(NodeKey::key));
 
         for (int i = 0; i < 20; i++) {
             tunnel.follow(ALPHA, asked, OTHERS, true);
         }
-        assertThat(tunnel.told(ALPHA, 1).map(NodeKey::key))
+        assertThat(tunnel.told(ALPHA, 1, true).map(NodeKey::key))
                 .isEqualTo(before.flatMap(NodeKey::next));
     }
 
@@ -170,6 +173,32 @@ class TunnelEndTest {
 
         assertThat(told).anyMatch(command -> command.contains("link del belay0"));
         assertThat(isClosed).isFalse();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"peers", "key"})
+    void aNodeWithADamagedFileKeepsItsPortsClosed(String file) throws IOException {
+        plan(true);
+        Files.writeString(folder.resolve(file), "damaged");
+
+        var tunnel = tunnel();
+        tunnel.start();
+        tunnel.look();
+
+        assertThat(isClosed).isTrue();
+    }
+
+    @Test
+    void theOnlyNodeSpeaksEncryptedOnlyWhileThatIsWanted() {
+        var tunnel = tunnel();
+        tunnel.start();
+        tunnel.follow(ALPHA, new Encryption(9, true, true, List.of(), List.of()), List.of(), true);
+        assertThat(tunnel.told(ALPHA, 0, true)).map(NodeKey::speaks).contains(true);
+
+        tunnel.follow(
+                ALPHA, new Encryption(10, false, false, List.of(), List.of()), List.of(), true);
+
+        assertThat(tunnel.told(ALPHA, 0, false)).map(NodeKey::speaks).contains(false);
     }
 
     @Test

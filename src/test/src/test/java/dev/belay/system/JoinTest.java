@@ -24,9 +24,11 @@ class JoinTest {
         var said =
                 Script.run("src/test/resources/join/cluster.sh", "../../belay", folder.toString());
 
+        MEMBER.matcher(said).results().forEach(took -> System.err.println(took.group()));
         assertThat(said)
                 .contains("You are ada, viewer, on this machine for 30 days.")
                 .contains("a stranger gets 401")
+                .containsPattern("server alpha +Asked .* by root from 127.0.0.1")
                 .contains("alpha alone has a vote")
                 .contains("witness has to go on voting while alpha is missing")
                 .endsWith("bravo votes alone");

@@ -86,6 +86,36 @@ class TunnelTest {
         cluster.delete("mail");
     }
 
+    /** One command each way, while a VM runs on two servers and somebody talks to it. */
+    @Test
+    void aRunningClusterSpeaksReadablyAndEncryptedAgain() {
+        try (var twin = Twin.raise(LAB.lab())) {
+            var before = twin.view().path("epoch").asLong();
+
+            twin.goesUnnoticed(() -> encrypts("DELETE", false), "");
+            twin.goesUnnoticed(() -> encrypts("POST", true), "");
+
+            assertThat(twin.view().path("epoch").asLong()).as("its right to run").isEqualTo(before);
+            twin.assertFlawless();
+        }
+        cluster.delete(Twin.VM);
+    }
+
+    private static void encrypts(String method, boolean wished) {
+        var path = "/api/v1/cluster/encryption";
+        assertThat(Api.call(LAB.lab(), method, path, "").status()).isEqualTo(200);
+        await().atMost(Cluster.PATIENCE)
+                .ignoreExceptions()
+                .untilAsserted(() ->
+                        assertThat(LAB.lab().get(path).orElseThrow().path("nodes"))
+                                .hasSize(3)
+                                .allSatisfy(node -> {
+                                    assertThat(node.path("encrypted").asBoolean())
+                                            .isEqualTo(wished);
+                                    assertThat(node.path("closed").asBoolean()).isEqualTo(wished);
+                                }));
+    }
+
     /** As systemd-networkd does with what it does not know. */
     @Test
     void aRoutingRuleThatSomebodyRemovesIsMadeAgain() throws IOException {
