@@ -25,7 +25,7 @@ public final class TemperatureSensor implements Sensor {
      * that whenever they work. So only what is critical to them counts.
      */
     private static final Set<String> COOLED_AT_MAXIMUM =
-            Set.of("coretemp", "k10temp", "jc42", "spd5118");
+            Set.of("coretemp", "k10temp", "zenpower", "jc42", "spd5118");
 
     /**
      * Lower limits, in thousandths of a degree, are not believed: makers write any number where

@@ -207,6 +207,19 @@ class CliTest {
     }
 
     @Test
+    void allVmsAreStoppedAndStartedAtOnce() throws IOException {
+        var other = Files.writeString(folder.resolve("mail.json"), TestNode.spec("mail"));
+        belay("vm create -f " + spec);
+        belay("vm create -f " + other);
+
+        assertThat(belay("vm stop --all --kill --wait")).isZero();
+        assertThat(out()).contains("web: Stopped", "mail: Stopped");
+        assertThat(belay("vm start --all --wait")).isZero();
+        assertThat(out()).contains("web: Running", "mail: Running");
+        assertThat(belay("vm stop web --all")).isEqualTo(1);
+    }
+
+    @Test
     void aVmIsChanged() throws IOException {
         belay("vm create --no-start -f " + spec);
         assertThat(belay("vm change web --memory 256 --cpus 2 --json")).isZero();

@@ -65,7 +65,10 @@ public record ComponentLife(List<Part> parts, long mostLooks) {
                         ? new Part(told, 0, good + 1, bouts)
                         : tell(seen);
             }
-            return told.health() == Health.HEALTHY ? well() : new Part(told, 0, 0, bouts);
+            // A disk that is well may warn that it fills up, and stop that. Other reasons have
+            // figures that change with each look, which is no news.
+            var next = seen.kind() == Kind.DISK ? seen : told;
+            return told.health() == Health.HEALTHY ? well(next) : new Part(told, 0, 0, bouts);
         }
 
         private Part tell(Component seen) {
@@ -74,10 +77,10 @@ public record ComponentLife(List<Part> parts, long mostLooks) {
         }
 
         /** After long enough what was before does not count any more. */
-        private Part well() {
+        private Part well(Component next) {
             return good + 1 < GOOD_LOOKS << MOST_DOUBLINGS
-                    ? new Part(told, 0, good + 1, bouts)
-                    : new Part(told, 0, 0, 0);
+                    ? new Part(next, 0, good + 1, bouts)
+                    : new Part(next, 0, 0, 0);
         }
 
         /** Not to be seen any more: it was taken out, say. */

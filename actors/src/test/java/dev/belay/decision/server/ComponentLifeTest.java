@@ -147,4 +147,13 @@ class ComponentLifeTest {
         life = life.seen(List.of(new Component(Kind.MEMORY, "mc0", Health.DEGRADED, "13")));
         assertThat(life.told()).extracting(Component::why).containsExactly("12");
     }
+
+    @Test
+    void aDiskThatIsWellWarnsForAsLongAsItIsNearlyFull() {
+        for (var why : List.of("", "less than a tenth of it is free", "")) {
+            life = life.seen(List.of(new Component(Kind.DISK, "/srv", Health.HEALTHY, why)));
+
+            assertThat(life.told()).extracting(Component::why).containsExactly(why);
+        }
+    }
 }
