@@ -1,9 +1,9 @@
 package dev.belay.cli;
 
-import java.util.List;
 import dev.belay.installed.NeededVersion;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 
 /** This machine's node, as whatever starts it again when it ends sees it. */
 interface NodeService {

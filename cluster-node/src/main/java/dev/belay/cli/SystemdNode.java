@@ -1,13 +1,13 @@
 package dev.belay.cli;
 
-import dev.belay.installed.NewSettings;
-import java.nio.file.AccessDeniedException;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
 import dev.belay.installed.NeededVersion;
+import dev.belay.installed.NewSettings;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -22,7 +22,8 @@ final class SystemdNode implements NodeService {
 
     @Override
     public boolean runsFrom(Path folder) throws IOException, InterruptedException {
-        return runsFrom(Path.of("/proc", ask("show", "--property=MainPID", "--value", UNIT)), folder);
+        return runsFrom(
+                Path.of("/proc", ask("show", "--property=MainPID", "--value", UNIT)), folder);
     }
 
     /**
@@ -42,7 +43,8 @@ final class SystemdNode implements NodeService {
             return open.map(SystemdNode::target)
                     .noneMatch(file -> file.startsWith(jars) && file.endsWith(" (deleted)"));
         } catch (AccessDeniedException _) {
-            throw new CliException("Only root can look at this machine's node.", "Run this as root.");
+            throw new CliException(
+                    "Only root can look at this machine's node.", "Run this as root.");
         }
     }
 

@@ -13,8 +13,8 @@ import org.slf4j.LoggerFactory;
  * BootClock}), but the machine's own clock did, which its host keeps.
  *
  * <p>That one tells whole seconds and is set now and then, so a pause of less than a second or two
- * is not noticed, and one may be seen where there was none. Against the first only a longer
- * {@code belay.lease.margin} helps; the second costs a moment.
+ * is not noticed, and one may be seen where there was none. Against the first only a longer {@code
+ * belay.lease.margin} helps; the second costs a moment.
  */
 public final class PauseWatch {
     private static final Logger LOG = LoggerFactory.getLogger(PauseWatch.class);

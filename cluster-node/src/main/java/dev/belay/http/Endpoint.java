@@ -11,7 +11,8 @@ import javax.net.ssl.SSLContext;
  * @param port 0 for any free one
  * @param tls empty: it speaks HTTP, otherwise HTTPS only
  * @param outer where people on other machines log in, if that is elsewhere
- * @param joinPort the fingerprint of the certificate at the port where machines join, if there is one
+ * @param joinPort the fingerprint of the certificate at the port where machines join, if there is
+ *     one
  */
 public record Endpoint(
         String address,
@@ -42,7 +43,13 @@ public record Endpoint(
     /** The endpoint for other machines. */
     public Optional<Endpoint> outside() {
         return outer.map(it ->
-                new Endpoint(it.address(), port, gate, Optional.of(it.certificate().tls()), outer, joinPort));
+                new Endpoint(
+                        it.address(),
+                        port,
+                        gate,
+                        Optional.of(it.certificate().tls()),
+                        outer,
+                        joinPort));
     }
 
     /** What people have to type to get there; empty: the configuration says it, if anything. */

@@ -1,8 +1,8 @@
 package dev.belay.http;
 
-import java.util.List;
 import java.time.Duration;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.LongSupplier;
@@ -11,8 +11,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Slows down whoever guesses passwords. It counts for a name and an address together, so that
- * nobody locks out somebody else; and for the address alone, so that nobody keeps the node busy with
- * ever new names.
+ * nobody locks out somebody else; and for the address alone, so that nobody keeps the node busy
+ * with ever new names.
  */
 final class Guesses {
     private static final Logger LOG = LoggerFactory.getLogger(Guesses.class);
@@ -43,7 +43,8 @@ final class Guesses {
     private record Guesser(Optional<String> name, String address) {
         static List<Guesser> both(String name, String address) {
             return List.of(
-                    new Guesser(Optional.of(name), address), new Guesser(Optional.empty(), address));
+                    new Guesser(Optional.of(name), address),
+                    new Guesser(Optional.empty(), address));
         }
 
         int free() {

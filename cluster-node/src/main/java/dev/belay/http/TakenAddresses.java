@@ -18,7 +18,9 @@ final class TakenAddresses {
                                                 .flatMap(nic -> shared(own, nic))
                                                 .map(what ->
                                                         "VM %s has %s, too, so clients may reach either. Give this one its own."
-                                                                .formatted(caller.shown(other.name()), what))))
+                                                                .formatted(
+                                                                        caller.shown(other.name()),
+                                                                        what))))
                 .distinct()
                 .toList();
     }

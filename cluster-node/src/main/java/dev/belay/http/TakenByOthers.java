@@ -65,7 +65,9 @@ final class TakenByOthers {
                                     "nics[%d].mac".formatted(k),
                                     "the VM '%s' has %s on %s already: neither would be reached well. Give this one its own, or none, and Belay makes one"
                                             .formatted(
-                                                    caller.shown(other.spec().name()), own.mac(), own.bridge())));
+                                                    caller.shown(other.spec().name()),
+                                                    own.mac(),
+                                                    own.bridge())));
                 }
             }
         }

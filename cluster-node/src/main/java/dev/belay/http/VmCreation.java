@@ -36,7 +36,13 @@ import org.apache.pekko.http.javadsl.model.headers.Location;
  * @param most how many VMs there may be; somebody who asks two nodes at the same time may get some
  *     more
  */
-record VmCreation(Admin admin, Carrier carrier, ServerFit servers, int most, Requests requests, Caller caller) {
+record VmCreation(
+        Admin admin,
+        Carrier carrier,
+        ServerFit servers,
+        int most,
+        Requests requests,
+        Caller caller) {
     /** The cluster's first version whose nodes know of screens. */
     private static final int SCREENS_SINCE = 2;
 
@@ -213,7 +219,8 @@ record VmCreation(Admin admin, Carrier carrier, ServerFit servers, int most, Req
             VmSpec spec, List<VmSpec> together, Map<ServerName, Fitness> answers) {
         var others = admin.vms().stream().map(other -> other.vm().spec());
         return Stream.of(
-                        TakenAddresses.warnings(spec, Stream.concat(others, together.stream()), caller),
+                        TakenAddresses.warnings(
+                                spec, Stream.concat(others, together.stream()), caller),
                         TakenByOthers.warnings(spec, admin.vms()),
                         ServerFit.warnings(spec, answers))
                 .flatMap(List::stream)

@@ -51,7 +51,8 @@ final class VmResource {
         this.caller = caller;
         this.carrier = new Carrier(limits.patience());
         this.creation =
-                new VmCreation(admin, carrier, new ServerFit(admin), limits.vms(), this::carry, caller);
+                new VmCreation(
+                        admin, carrier, new ServerFit(admin), limits.vms(), this::carry, caller);
         this.changes = new VmChange(admin, creation);
     }
 
@@ -182,7 +183,8 @@ final class VmResource {
                             "VM '%s' cannot start, as VM '%s' uses a disk of it."
                                             .formatted(name, caller.shown(other))
                                     + UNCHANGED,
-                            "Stop that one first: belay vm stop %s --wait".formatted(caller.shown(other)));
+                            "Stop that one first: belay vm stop %s --wait"
+                                    .formatted(caller.shown(other)));
                 });
     }
 

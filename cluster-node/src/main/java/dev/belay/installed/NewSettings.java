@@ -22,6 +22,8 @@ public final class NewSettings {
     private NewSettings() {}
 
     /**
+     * Lists those that a configuration has.
+     *
      * @param configuration a node's; one that no version can read has none
      * @param jars the folder with those of the older version
      */

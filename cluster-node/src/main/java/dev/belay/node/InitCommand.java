@@ -1,6 +1,5 @@
 package dev.belay.node;
 
-import java.util.function.Predicate;
 import dev.belay.model.ServerName;
 import dev.belay.node.config.RosterCopy;
 import dev.belay.tunnel.TunnelPlan;
@@ -8,6 +7,7 @@ import dev.belay.tunnel.WireGuard;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
+import java.util.function.Predicate;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;

@@ -1,10 +1,10 @@
 package dev.belay.node;
 
-import java.util.function.Predicate;
 import dev.belay.model.ServerName;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.function.Predicate;
 import picocli.CommandLine.Option;
 
 /** Who this machine is to be in a cluster: the options that {@code init} and {@code join} share. */

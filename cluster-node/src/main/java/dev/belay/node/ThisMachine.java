@@ -1,7 +1,5 @@
 package dev.belay.node;
 
-import java.net.InetSocketAddress;
-import java.net.DatagramSocket;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
@@ -10,8 +8,10 @@ import dev.belay.node.config.HostAddress;
 import dev.belay.node.config.RosterCopy;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.net.DatagramSocket;
 import java.net.Inet4Address;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.NetworkInterface;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -86,7 +86,11 @@ class ReleasedFilesTest {
                         .withDisks(
                                 List.of(
                                         new DiskSpec(
-                                                "root", DiskKind.MIRRORED, Optional.empty(), "", 8)))
+                                                "root",
+                                                DiskKind.MIRRORED,
+                                                Optional.empty(),
+                                                "",
+                                                8)))
                         .withNics(
                                 List.of(new NicSpec("br0", "52:54:00:00:00:01", Optional.empty())));
         var right = new RunRight(vm, new Epoch(2), new ServerName("alpha"), new Incarnation(1));

@@ -105,7 +105,15 @@ class JoinCommandTest {
     void whoIsRefusedHasNothingOnItsDisk() throws IOException {
         var bravo = configuration("bravo");
 
-        assertThat(join(bravo, "foreign." + fingerprint, "--name", "bravo", "--address", "10.0.0.12")).isOne();
+        assertThat(
+                        join(
+                                bravo,
+                                "foreign." + fingerprint,
+                                "--name",
+                                "bravo",
+                                "--address",
+                                "10.0.0.12"))
+                .isOne();
         assertThat(said.toString()).contains("not one of this cluster", "belay server add");
         assertThat(join(bravo, token(), "--name", "alpha", "--address", "10.0.0.12")).isOne();
         assertThat(join(bravo, token(), "--name", "bravo", "--address", "10.0.0.11")).isOne();
@@ -120,14 +128,28 @@ class JoinCommandTest {
     void theFirstServerIsAClusterOfOneAndJoinsNoOther() throws IOException {
         var delta = configuration("delta");
 
-        assertThat(run(new InitCommand(_ -> true), delta, "--name", "delta", "--address", "10.0.0.14"))
+        assertThat(
+                        run(
+                                new InitCommand(_ -> true),
+                                delta,
+                                "--name",
+                                "delta",
+                                "--address",
+                                "10.0.0.14"))
                 .isZero();
 
         assertThat(said.toString()).contains("delta is a cluster of one");
         var settings = NodeSettings.load(delta);
         assertThat(settings.self().voter()).isTrue();
         assertThat(settings.roster().orElseThrow().founds()).isTrue();
-        assertThat(run(new InitCommand(_ -> true), delta, "--name", "delta", "--address", "10.0.0.14"))
+        assertThat(
+                        run(
+                                new InitCommand(_ -> true),
+                                delta,
+                                "--name",
+                                "delta",
+                                "--address",
+                                "10.0.0.14"))
                 .isOne();
         assertThat(join(delta, token(), "--name", "delta", "--address", "10.0.0.14")).isOne();
         assertThat(said.toString()).contains("is delta already, of a cluster of 1");
@@ -184,7 +206,14 @@ class JoinCommandTest {
         var sixth = configuration("sixth");
         var plain = configuration("plain");
 
-        assertThat(run(new InitCommand(_ -> true), sixth, "--name", "sixth", "--address", "2001:db8::16"))
+        assertThat(
+                        run(
+                                new InitCommand(_ -> true),
+                                sixth,
+                                "--name",
+                                "sixth",
+                                "--address",
+                                "2001:db8::16"))
                 .isZero();
         assertThat(
                         run(
@@ -229,7 +258,9 @@ class JoinCommandTest {
                                     .POST(HttpRequest.BodyPublishers.noBody())
                                     .build(),
                             BodyHandlers.ofString());
-            return com.typesafe.config.ConfigFactory.parseString(answer.body()).getString("token") + "." + fingerprint;
+            return com.typesafe.config.ConfigFactory.parseString(answer.body()).getString("token")
+                    + "."
+                    + fingerprint;
         } catch (IOException | InterruptedException e) {
             throw new IllegalStateException(e);
         }

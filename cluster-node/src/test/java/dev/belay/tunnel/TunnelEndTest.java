@@ -1,8 +1,5 @@
 package dev.belay.tunnel;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.nio.file.Files;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.cluster.Encryption;
@@ -11,6 +8,7 @@ import dev.belay.model.ServerName;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,6 +18,8 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** One node's end of the tunnel, with a kernel that is played. */
 class TunnelEndTest {
@@ -153,7 +153,8 @@ class TunnelEndTest {
         for (int i = 0; i < 100; i++) {
             tunnel.follow(ALPHA, asked, OTHERS, i % 10 != 0);
         }
-        assertThat(tunnel.told(ALPHA, 1, true).map(NodeKey::key)).isEqualTo(before.map(NodeKey::key));
+        assertThat(tunnel.told(ALPHA, 1, true).map(NodeKey::key))
+                .isEqualTo(before.map(NodeKey::key));
 
         for (int i = 0; i < 20; i++) {
             tunnel.follow(ALPHA, asked, OTHERS, true);

@@ -91,7 +91,6 @@ public record ClusterView(
         return server(name).filter(server -> server.maintenance().isPresent()).isPresent();
     }
 
-    /** The sickest part of this server that such a VM uses. */
     /**
      * Whether a server other than {@code here} has just come, and has not told yet what it runs VMs
      * with. What cannot leave {@code here} now may be able to in a moment.
@@ -102,6 +101,7 @@ public record ClusterView(
                 .anyMatch(server -> server.live() && server.reachable() && server.qemu().isEmpty());
     }
 
+    /** The sickest part of this server that such a VM uses. */
     public Optional<Component> sick(ServerName name, VmSpec vm) {
         return server(name).flatMap(server -> server.sick(vm));
     }
