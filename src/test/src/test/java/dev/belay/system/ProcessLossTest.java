@@ -104,7 +104,9 @@ class ProcessLossTest {
         cluster.delete("sturdy");
     }
 
-    /** Its lease lasts for many seconds more, in which it would say that it has the VM's address. */
+    /**
+     * Its lease lasts for many seconds more, in which it would say that it has the VM's address.
+     */
     @Test
     void aFirstCopyFallsSilentWithItsNodesProcess() {
         try (var twin = Twin.raise(cluster.lab())) {
