@@ -5,17 +5,26 @@ import { conditions, gib, isLost, plural } from './words.js';
 /** More columns than these leave no room for words. */
 const MOST_COLUMNS = 8;
 const MOST_WITHOUT_SEARCH = 20;
+/** A thousand rows at once would make the page stand still for a moment. */
+const ROWS_AT_ONCE = 100;
 
 const order = Object.keys(conditions);
 let sought = '';
+let mostRows = ROWS_AT_ONCE;
 
 function seek(event) {
   sought = event.target.value.trim().toLowerCase();
+  mostRows = ROWS_AT_ONCE;
   dispatchEvent(new Event('redraw'));
 }
 
-/** What needs somebody stands on top, and what is off below all others. */
-const rank = (vm) => order.indexOf(vm.condition) || order.length;
+function showMore() {
+  mostRows += ROWS_AT_ONCE;
+  dispatchEvent(new Event('redraw'));
+}
+
+/** What needs somebody stands on top, and what is off or not touched below all others. */
+const rank = (vm, { tone }) => (tone === 'quiet' ? order.length : order.indexOf(vm.condition));
 
 export const said = (vm) => {
   const condition = conditions[vm.condition];
@@ -31,15 +40,17 @@ export function map(nodes, vms, say = said) {
   const isLong = vms.length > MOST_WITHOUT_SEARCH;
   const shown = vms
     .filter((vm) => !isLong || [vm.name, vm.primary, vm.secondary].some((name) => name?.includes(sought)))
-    .sort((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name));
+    .map((vm) => ({ vm, rank: rank(vm, say(vm)) }))
+    .sort((a, b) => a.rank - b.rank || a.vm.name.localeCompare(b.vm.name));
   return html`<section class="map ${servers.length > MOST_COLUMNS ? 'many' : ''}" .style=${`--columns:${servers.length}`}
       aria-label="What runs where">
     <div class="heads">
-      <span>${isLong ? html`<input type="search" placeholder="Find" aria-label="Find a VM or server" @input=${seek}>` : nothing}</span>
+      <span>${isLong ? html`<input type="search" value=${sought} placeholder="Find" aria-label="Find a VM or server" @input=${seek}>` : nothing}</span>
       <div class="cells">${servers.map(head)}</div>
       <span></span>
     </div>
-    <ul>${shown.map((vm) => row(vm, servers, say(vm)))}</ul>
+    <ul>${shown.slice(0, mostRows).map(({ vm }) => row(vm, servers, say(vm)))}</ul>
+    ${shown.length > mostRows ? html`<p class="none">These are ${mostRows} of ${shown.length}, the worst first. <button @click=${showMore}>Show more</button></p>` : nothing}
     ${shown.length ? nothing : html`<p class="none">${vms.length ? 'No VM or server of that name.' : 'No VM.'}</p>`}
     <p class="legend" aria-hidden="true">
       <span><i class="knot runs"></i> runs</span>
