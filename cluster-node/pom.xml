@@ -94,26 +94,10 @@
 
   <build>
     <plugins>
+      <!-- The parent names what this fetches for the console. -->
       <plugin>
         <groupId>io.github.download-maven-plugin</groupId>
         <artifactId>download-maven-plugin</artifactId>
-        <executions>
-          <!-- noVNC, by its makers: shows guests' screens in the console. Without it the console says what to use instead. -->
-          <execution>
-            <id>screen-viewer</id>
-            <phase>process-resources</phase>
-            <goals>
-              <goal>wget</goal>
-            </goals>
-            <configuration>
-              <url>https://registry.npmjs.org/@novnc/novnc/-/novnc-1.7.0.tgz</url>
-              <sha512>b9c1093b1e13d9abc844295ea1d93b6286d98f93b619ad8078b7d0ebd03fca31bd1c76dadbe3c38304a437716db6b986fbbd191b1db5b0494d168b8ad77473c8</sha512>
-              <unpack>true</unpack>
-              <failOnError>false</failOnError>
-              <outputDirectory>${project.build.outputDirectory}/dev/belay/novnc</outputDirectory>
-            </configuration>
-          </execution>
-        </executions>
       </plugin>
     </plugins>
   </build>

@@ -39,6 +39,7 @@ final class ConsoleFiles extends AllDirectives {
     private static final String FIRST = "index.html";
     private static final String LIBRARY = "lit-html.js";
     private static final String VIEWER = "/dev/belay/novnc/package/";
+    private static final String TERMINAL = "/dev/belay/xterm/package/";
 
     static final List<String> OWN =
             List.of(
@@ -46,13 +47,17 @@ final class ConsoleFiles extends AllDirectives {
                     "style.css",
                     "icon.svg",
                     "app.js",
+                    "change.js",
                     "cluster.js",
+                    "guest.js",
                     "map.js",
                     "new-vm.js",
                     "orders.js",
                     "overview.js",
                     "screen.js",
                     "server.js",
+                    "terminal.js",
+                    "timeline.js",
                     "vm.js",
                     "what-if.js",
                     "words.js");
@@ -88,7 +93,8 @@ final class ConsoleFiles extends AllDirectives {
             return switch (name.substring(name.lastIndexOf('.'))) {
                 case ".html" -> ContentTypes.TEXT_HTML_UTF8;
                 case ".css" -> MediaTypes.TEXT_CSS.toContentType(HttpCharsets.UTF_8);
-                case ".js" -> MediaTypes.APPLICATION_JAVASCRIPT.toContentType(HttpCharsets.UTF_8);
+                case ".js", ".mjs" ->
+                        MediaTypes.APPLICATION_JAVASCRIPT.toContentType(HttpCharsets.UTF_8);
                 case ".svg" -> MediaTypes.IMAGE_SVG_XML.toContentType();
                 default -> throw new IllegalArgumentException(name);
             };
@@ -99,6 +105,16 @@ final class ConsoleFiles extends AllDirectives {
         OWN.forEach(name -> files.put(name, StoredFile.read(name, FOLDER + name)));
         files.put(LIBRARY, StoredFile.read(LIBRARY, library()));
         viewer();
+        terminal();
+    }
+
+    /** Reads the terminal for guests' serial consoles, if this build has it. */
+    private void terminal() {
+        for (var name : List.of("lib/xterm.mjs", "css/xterm.css")) {
+            if (ConsoleFiles.class.getResource(TERMINAL + name) != null) {
+                files.put("xterm/" + name, StoredFile.read(name, TERMINAL + name));
+            }
+        }
     }
 
     /** Reads the viewer of guests' screens, if this build has it. */

@@ -2,15 +2,16 @@
 import { close, cluster, follow, look, open } from './cluster.js';
 import { html, nothing, render } from './lit-html.js';
 import * as newVm from './new-vm.js';
-import { dialog } from './orders.js';
+import { dialog, mayOrder } from './orders.js';
 import * as overview from './overview.js';
 import * as screen from './screen.js';
 import * as server from './server.js';
+import * as terminal from './terminal.js';
 import * as vm from './vm.js';
 import * as whatIf from './what-if.js';
 import { time } from './words.js';
 
-const pages = { '': overview, new: newVm, vm, screen, server, 'what-if': whatIf };
+const pages = { '': overview, new: newVm, vm, screen, server, terminal, 'what-if': whatIf };
 
 /** What the address asks for: a page, and the name of a VM or node. */
 function asked() {
@@ -43,7 +44,7 @@ function draw() {
         <nav aria-label="Pages">
           <a href="#/" aria-current=${page === '' ? 'page' : nothing}>Overview</a>
           <a href="#/what-if/${answers?.overview.nodes[0]?.name ?? ''}" aria-current=${page === 'what-if' ? 'page' : nothing}>What if</a>
-          ${answers?.me?.role === 'VIEWER' ? nothing : html`<a href="#/new" aria-current=${page === 'new' ? 'page' : nothing}>New VM</a>`}
+          ${mayOrder(answers?.me) ? html`<a href="#/new" aria-current=${page === 'new' ? 'page' : nothing}>New VM</a>` : nothing}
         </nav>
         ${answers?.me?.end ? html`<button @click=${logout}>Log out ${answers.me.name}</button>` : nothing}
         <span class="live" role="status">${cluster.isHeard ? html`<i></i> ${answers?.overview.node ?? ''}` : html`<b>✕ cut off</b>`}</span>

@@ -40,6 +40,8 @@ export function follow(wanted, draw) {
 function listen() {
   stream?.close();
   stream = new EventSource('api/v1/changes');
+  // A node that has started anew counts its changes from the beginning.
+  stream.onopen = () => { told = ''; };
   stream.onmessage = ({ data }) => {
     const wasCut = !cluster.isHeard;
     heardAt = Date.now();
@@ -88,11 +90,13 @@ async function ask() {
   } catch (problem) {
     // Without a status nobody answered: the silence of the stream tells that.
     cluster.problem = problem.status ? problem : null;
+    // The next word of the stream asks again, also if nothing changes any more.
+    told = '';
   }
 }
 
 /** What does not exist is null; any other refusal is thrown as the API says it. */
-async function get(path) {
+export async function get(path) {
   const response = await fetch(`api/v1/${path}`, { signal: AbortSignal.timeout(10_000) });
   if (response.status === 404) return null;
   if (!response.ok) throw await problemOf(response);
@@ -112,10 +116,11 @@ const UNANSWERED = {
   detail: 'The node did not answer.', hint: 'It may have been done all the same: look before you try again.',
 };
 
-/** Gives an order; tells why it was refused, or null. */
-export async function send(method, path) {
+/** Gives an order; tells why it was refused, or null. A body, if there is one, is sent as JSON. */
+export async function send(method, path, body) {
+  const content = body && { headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) };
   try {
-    const response = await fetch(`api/v1/${path}`, { method, signal: AbortSignal.timeout(20_000) });
+    const response = await fetch(`api/v1/${path}`, { method, ...content, signal: AbortSignal.timeout(40_000) });
     if (!response.ok) return await problemOf(response);
   } catch {
     return UNANSWERED;

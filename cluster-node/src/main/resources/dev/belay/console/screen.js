@@ -1,40 +1,41 @@
-// What a guest shows, with its keyboard and mouse. After a failover the viewer finds the guest again by itself.
-import { html } from './lit-html.js';
-
-const AGAIN_MS = 1000;
+// What a guest shows, with its keyboard and mouse.
+import { Guest, keyboard, run } from './guest.js';
+import { html, nothing } from './lit-html.js';
+import { headline } from './overview.js';
 
 export const needs = (name) => ({ vm: `vms/${encodeURIComponent(name)}` });
 
-export const view = ({ name }) => html`
-  <h1 tabindex="-1">The screen of <a href="#/vm/${name}">${name}</a></h1>
-  <vm-screen name=${name}></vm-screen>
-  <p class="soft">Click on it to type there. At level system it shows what the second server does not know yet.</p>`;
+export function view({ vm, name }) {
+  if (!vm) return headline('quiet', '?', `There is no VM named ${name}`, 'It may have been deleted.');
+  return html`
+    <h1 tabindex="-1">The screen of <a href="#/vm/${name}">${name}</a></h1>
+    <p class="soft">${vm.explanation}</p>
+    ${keyboard()}
+    <vm-screen class="guest" name=${name} run=${run(vm)}></vm-screen>
+    ${vm.level === 'SYSTEM' ? html`<p class="soft">The screen shows also what the second server does not know yet.</p>` : nothing}`;
+}
 
-customElements.define('vm-screen', class extends HTMLElement {
-  connectedCallback() {
-    this.connect();
+customElements.define('vm-screen', class extends Guest {
+  instead = 'screen';
+
+  async load() {
+    ({ default: this.Viewer } = await import('./novnc/core/rfb.js'));
   }
 
-  async connect() {
-    const address = new URL(`api/v1/vms/${encodeURIComponent(this.getAttribute('name'))}/screen`, location.href.replace(/#.*/, ''));
-    address.protocol = address.protocol.replace('http', 'ws');
-    try {
-      const { default: Viewer } = await import('./novnc/core/rfb.js');
-      if (!this.isConnected) return;
-      this.viewer = new Viewer(this, address.href);
-      this.viewer.scaleViewport = true;
-      this.viewer.addEventListener('connect', () => { this.dataset.state = 'connected'; });
-      this.viewer.addEventListener('disconnect', () => {
-        this.viewer = null;
-        this.dataset.state = 'waiting';
-        if (this.isConnected) setTimeout(() => this.isConnected && !this.viewer && this.connect(), AGAIN_MS);
-      });
-    } catch {
-      this.textContent = `This build of Belay has no viewer for screens. On a server: belay vm screen ${this.getAttribute('name')}`;
-    }
+  open(ended) {
+    const viewer = new this.Viewer(this, this.address('screen'));
+    this.viewer = viewer;
+    viewer.scaleViewport = true;
+    viewer.addEventListener('connect', () => { this.dataset.state = 'connected'; });
+    viewer.addEventListener('disconnect', ended);
+    return () => {
+      viewer.disconnect();
+      // The viewer would keep its picture here until the other end has answered.
+      this.lastElementChild?.setAttribute('hidden', '');
+    };
   }
 
-  disconnectedCallback() {
-    this.viewer?.disconnect();
+  enter() {
+    this.viewer?.focus();
   }
 });

@@ -1,6 +1,6 @@
 import { html, nothing } from './lit-html.js';
 import { map } from './map.js';
-import { button } from './orders.js';
+import { button, mayOrder } from './orders.js';
 import { headline } from './overview.js';
 import { isLost } from './words.js';
 
@@ -13,12 +13,12 @@ const health = {
 
 export const needs = (name) => ({ server: `servers/${encodeURIComponent(name)}` });
 
-export function view({ overview: { nodes, vms }, server, name }) {
+export function view({ overview: { nodes, vms }, me, server, name }) {
   if (!server) return headline('quiet', '?', `There is no server named ${name}`, nothing);
   const isUp = server.state === 'up';
   return html`
     ${headline(isUp ? 'good' : isLost(server) ? 'bad' : 'warn', isUp ? '✓' : isLost(server) ? '✕' : '!', `${name} is ${server.state}`, server.explanation)}
-    <p class="actions">${isLost(server) ? nothing : html`<a class="button" href="#/what-if/${name}">What if it dies now?</a>`} ${orders(server)}</p>
+    <p class="actions">${isLost(server) ? nothing : html`<a class="button" href="#/what-if/${name}">What if it dies now?</a>`} ${mayOrder(me) ? orders(server) : nothing}</p>
     ${server.role === 'server' ? map(nodes, vms.filter((vm) => vm.primary === name || vm.secondary === name)) : nothing}
     ${server.components.length ? html`<h2>Its parts</h2>
       <ul class="parts">${server.components.map((part) => html`<li class=${health[part.health][0]}>

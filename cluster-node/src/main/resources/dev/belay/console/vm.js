@@ -1,22 +1,25 @@
+import { change } from './change.js';
 import { html, nothing } from './lit-html.js';
 import { map, said } from './map.js';
-import { button } from './orders.js';
-import { headline, way } from './overview.js';
-import { gib, isLost, levels, plural, seconds, time } from './words.js';
+import { button, mayOrder } from './orders.js';
+import { headline } from './overview.js';
+import { timeline } from './timeline.js';
+import { gib, isLost, levels, plural, seconds } from './words.js';
 
 export const needs = (name) => {
   const path = `vms/${encodeURIComponent(name)}`;
   return { vm: path, failovers: `${path}/failovers` };
 };
 
-export function view({ overview: { nodes, vms }, vm, failovers, name }) {
+export function view({ overview: { nodes, vms }, me, vm, failovers, name }) {
   const line = vms.find((each) => each.name === name);
   if (!vm || !line) return headline('quiet', '?', `There is no VM named ${name}`, 'It may have been deleted.');
   const { sign, word, tone } = said(line);
   return html`
     ${headline(tone, sign, `${name} is ${word}`, vm.explanation)}
-    <p class="actions">${orders(vm, nodes)}
-      ${vm.screen && vm.primary ? html`<a class="button" href="#/screen/${name}">Screen</a>` : nothing}</p>
+    <p class="actions">${mayOrder(me) ? html`${orders(vm, nodes)} ${change(vm)}` : nothing}
+      ${mayOrder(me) && vm.screen && vm.primary ? html`<a class="button" href="#/screen/${name}">Screen</a>` : nothing}
+      <a class="button" href="#/terminal/${name}">Serial console</a></p>
     ${map(nodes.map((node) => ({ ...node, ifItDies: null })), [line])}
     <h2>What it is</h2>
     <dl>
@@ -27,7 +30,7 @@ export function view({ overview: { nodes, vms }, vm, failovers, name }) {
       ${vm.lockstep ? html`<dt>It costs</dt><dd>pauses of ${seconds(vm.lockstep.pauseMillis)}, ${vm.lockstep.perSecond.toFixed(1)} a second</dd>` : nothing}
     </dl>
     <h2>What happened to it</h2>
-    ${failovers?.length ? failovers.toReversed().map(failover) : html`<p class="soft">Nothing failed, and nothing moved.</p>`}`;
+    ${failovers?.length ? failovers.toReversed().map(timeline) : html`<p class="soft">Nothing failed, and nothing moved.</p>`}`;
 }
 
 function orders({ name, desired, state, level, primary, secondary }, nodes) {
@@ -48,14 +51,3 @@ function orders({ name, desired, state, level, primary, secondary }, nodes) {
       choice: { label: 'To server', name: 'to', values: others.map((node) => [node.name, node.name]) },
     }) : nothing}`;
 }
-
-/** Where its time went, step by step. */
-const failover = (it, i) => html`<details class="failover" ?open=${i === 0}>
-  <summary><b>It ${way(it)}</b> <span>${it.totalMs === null ? 'not over yet' : `${seconds(it.totalMs)} in all`}</span>
-    <small>${time(it.startedAt)}: ${it.cause}</small></summary>
-  <div class="steps"><table>
-    <thead><tr><th>after</th><th>where</th><th>what</th><th>took</th></tr></thead>
-    <tbody>${it.steps.map((step) => html`<tr><td>${(step.afterMs / 1000).toFixed(3)} s</td><td>${step.where}</td><td>${step.what}</td>
-      <td>${step.tookMs === null ? nothing : seconds(step.tookMs)}</td></tr>`)}</tbody>
-  </table></div>
-</details>`;

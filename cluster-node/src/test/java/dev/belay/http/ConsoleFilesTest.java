@@ -69,6 +69,16 @@ class ConsoleFilesTest {
         assertThat(get("/console/novnc/package.json").statusCode()).isEqualTo(404);
     }
 
+    /** A browser runs a module only if it is called JavaScript. */
+    @Test
+    void theTerminalIsServedWithItsStyles() throws Exception {
+        assumeTrue(ConsoleFiles.class.getResource("/dev/belay/xterm/package/LICENSE") != null);
+
+        assertThat(get("/console/xterm/lib/xterm.mjs").headers().firstValue("Content-Type"))
+                .hasValue("application/javascript; charset=UTF-8");
+        assertThat(get("/console/xterm/css/xterm.css").statusCode()).isEqualTo(200);
+    }
+
     @Test
     void aBrowserKeepsAFileUntilItChanges() throws Exception {
         var first = get("/");
