@@ -1,0 +1,283 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.lab.TestVm;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Locale;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * The console in a real browser, in front of a real cluster. Only a release needs this, as the
+ * browser is a large package. Pictures of each page stay in {@code target/pictures}, for people to
+ * look at.
+ */
+@Tag("system")
+@Tag("deep")
+class ConsoleLabTest {
+    private static final String WITNESS = "witness";
+    private static final Path PICTURES = Path.of("target/pictures");
+    private static final int DESK = 1280;
+    private static final int PHONE = 375;
+
+    /** This counts the pixels that are not black on the guest's screen, as the page shows it. */
+    private static final String BRIGHT =
+            """
+            [...document.querySelectorAll('vm-screen > :not([hidden]) canvas')]
+              .map((it) => it.getContext('2d').getImageData(0, 0, it.width, it.height).data)
+              .map((data) => data.filter((value, i) => i % 4 === 0 && value).length)[0]\
+            """;
+
+    @RegisterExtension
+    static final LabExtension LAB =
+            new LabExtension(
+                    "console", options -> options.withSettings("belay.calm.cool-down = 1s"));
+
+    private final Cluster cluster = new Cluster(LAB.lab());
+
+    @TempDir private Path folder;
+
+    @SuppressWarnings("NullAway.Init") // Each test gets one before it begins.
+    private Browser browser;
+
+    @BeforeEach
+    void openBrowser() throws IOException {
+        browser = new Browser(folder);
+        browser.look(DESK, "light");
+    }
+
+    @AfterEach
+    void leaveAsFound() throws IOException {
+        List<String> thrown;
+        try (var ending = browser) {
+            Files.write(Files.createDirectories(PICTURES).resolve("last.png"), ending.picture());
+            thrown = ending.thrown();
+        }
+        LAB.lab().nodes().forEach(LAB.lab()::start);
+        LAB.lab().awaitReady(Cluster.PATIENCE);
+        for (var vm : LAB.lab().get("/api/v1/vms").orElseThrow()) {
+            cluster.delete(vm.path("name").asText());
+        }
+        assertThat(thrown).as("what the page's scripts threw").isEmpty();
+    }
+
+    @Test
+    void aVmIsCreatedSurvivesItsServerAndIsTypedInto() throws IOException {
+        open(WITNESS, "");
+        browser.choose("New VM");
+        browser.fill("name", "web");
+        browser.fill("memory", "64M");
+        browser.fill("image", shouter().toString());
+        browser.awaitTrue("document.querySelector('textarea').value.includes('memoryMiB: 64M')");
+        photograph("new");
+        browser.choose("Create it");
+        browser.awaitText("h1", "web is protected");
+        var first = cluster.server("web");
+        var second = cluster.other(first);
+
+        browser.choose("Overview");
+        browser.awaitText("h1", "Everything runs");
+        photograph("overview");
+        browser.choose("What if");
+        browser.awaitText(".tabs", first);
+        browser.click(first);
+        browser.awaitText("main", "If %s dies now, nothing stays down".formatted(first), "boots");
+        photograph("what-if");
+
+        open(WITNESS, "#/vm/web");
+        browser.choose("Screen");
+        typeIntoScreen("before");
+        LAB.lab().kill(first);
+        browser.awaitText("main", "Runs on server " + second);
+        typeIntoScreen("after");
+        photograph("screen");
+
+        browser.choose("web");
+        browser.awaitText(
+                ".failover",
+                "It failed over from %s to %s".formatted(first, second),
+                "s in all",
+                "its lease was waited out",
+                "runs on " + second);
+        photograph("vm");
+        browser.choose("Serial console");
+        browser.awaitText("vm-terminal", "AFTER");
+        browser.choose("Type there");
+        browser.type("<b>serial");
+        browser.awaitText("vm-terminal", "<B>SERIAL");
+        browser.press(Browser.CTRL, "]");
+        photograph("terminal");
+
+        browser.choose("Overview");
+        browser.awaitText(".concerns", first, "What to do", "web");
+        photograph("overview-lost");
+        browser.choose(second);
+        browser.awaitText("h1", second + " is up");
+        photograph("server");
+    }
+
+    @Test
+    void eachButtonDoesWhatItSays() throws IOException {
+        cluster.create("shop", TestVm.Disk.MIRRORED);
+        open(WITNESS, "#/vm/shop");
+        browser.awaitText("h1", "shop is protected");
+
+        order("Shut down");
+        awaitVm("/state", "Stopped");
+        browser.click("Serial console");
+        browser.awaitText("vm-written", "BELAY-GUEST ENDING shop");
+        browser.click("shop");
+        browser.click("Change…");
+        browser.fill("memoryMiB", "<i>much");
+        browser.click("Change");
+        browser.awaitText("dialog .refusal", "memoryMiB", "<i>much");
+        photograph("change");
+        browser.fill("memoryMiB", "160M");
+        browser.fill("disk data", "96M");
+        browser.click("Change");
+        browser.awaitText("dl", "160 MiB", "mirrored, 96 MiB");
+
+        order("Start");
+        browser.awaitText("h1", "shop is protected");
+        var first = cluster.server("shop");
+        order("Move");
+        browser.awaitText(".failover", "It moved from " + first, "in all");
+        browser.click("Change its level…");
+        browser.click("system");
+        browser.click("Change its level");
+        LAB.lab().awaitLockstep("shop", Cluster.PATIENCE);
+        order("Switch over");
+        awaitVm("/primary", first);
+
+        order("Shut down");
+        awaitVm("/state", "Stopped");
+        order("Delete");
+        browser.awaitText("h1", "There is no VM named shop");
+        browser.click("Overview");
+        browser.click(first);
+        order("Empty it");
+        browser.awaitText("h1", "maintenance");
+        order("End the maintenance");
+        browser.awaitText("h1", first + " is up");
+    }
+
+    /** For a page, an update is that its node ends and starts again. */
+    @Test
+    void aPageOutlivesItsNodeAndLeadsToAnotherMeanwhile() throws IOException {
+        open(WITNESS, "#/new");
+        browser.fill("name", "half-typed");
+
+        LAB.lab().crashForGood(WITNESS);
+        browser.awaitText(".old", "This node does not answer", "Ask another node");
+        photograph("cut-off");
+        var elsewhere = browser.value("document.querySelector('.old a').href").asText();
+        LAB.lab().start(WITNESS);
+        browser.awaitTrue("!document.querySelector('.old') && !!document.querySelector('.new')");
+
+        assertThat(elsewhere).isEqualTo(LAB.lab().api("alpha") + "/#/new");
+        assertThat(browser.value("document.querySelector('textarea').value").asText())
+                .contains("name: half-typed");
+        browser.click("Overview");
+        LAB.lab().vm(TestVm.of("later").withoutGuest());
+        browser.awaitText(".map", "later");
+    }
+
+    /** A node that has just started may refuse a question, and then nothing changes for hours. */
+    @Test
+    void aQuestionThatFailedIsAskedAgainThoughNothingChanges() {
+        browser.block("*/api/v1/overview");
+        open(WITNESS, "");
+        // Without a change the page asks twice: as it loads, and at the first word of the stream.
+        browser.awaitTrue(
+                "performance.getEntriesByType('resource').filter((it) => it.name.endsWith('/session')).length > 5");
+        browser.block();
+
+        browser.awaitText(".map", "alpha");
+    }
+
+    private void open(String node, String page) {
+        browser.open(LAB.lab().api(node).resolve("/" + page));
+    }
+
+    /** Presses a button, and confirms. */
+    private void order(String label) {
+        browser.click(label + "…");
+        browser.click(label);
+        browser.awaitTrue("!document.querySelector('dialog').open");
+    }
+
+    private void awaitVm(String field, String value) {
+        await().atMost(Cluster.PATIENCE)
+                .untilAsserted(
+                        () -> assertThat(cluster.vm("shop").at(field).asText()).isEqualTo(value));
+    }
+
+    /** The guest tells on its serial line that it has the keys, and the picture shows them. */
+    private void typeIntoScreen(String word) {
+        browser.awaitTrue("document.querySelector('vm-screen')?.dataset.state === 'connected'");
+        browser.choose("Type there");
+        // The firmware swallows what is typed while it boots.
+        await().atMost(Cluster.PATIENCE)
+                .pollInterval(Duration.ofSeconds(1))
+                .untilAsserted(() -> {
+                    browser.type(word);
+                    assertThat(Api.text(LAB.lab(), "/api/v1/vms/web/console"))
+                            .contains(word.toUpperCase(Locale.ROOT));
+                });
+        browser.awaitTrue(BRIGHT + " > 0");
+        long before = browser.value(BRIGHT).asLong();
+        browser.type("m".repeat(20));
+        browser.awaitTrue(BRIGHT + " > " + (before + 500));
+        browser.press(Browser.CTRL, "]");
+        assertThat(browser.text(":focus")).isEqualTo("Type there");
+    }
+
+    /** Takes pictures of the page as it is. In none may it be wider than its window. */
+    private void photograph(String name) throws IOException {
+        Files.createDirectories(PICTURES);
+        for (int width : List.of(PHONE, DESK)) {
+            for (var scheme : List.of("dark", "light")) {
+                browser.look(width, scheme);
+                var file = "%s-%d-%s.png".formatted(name, width, scheme);
+                Files.write(PICTURES.resolve(file), browser.picture());
+                assertThat(browser.value("document.documentElement.scrollWidth").asInt())
+                        .as("the width of %s", file)
+                        .isLessThanOrEqualTo(width);
+            }
+        }
+    }
+
+    /**
+     * Makes the image of a guest that takes letters from its keyboard and its serial line, and
+     * writes them in capitals to that line and to its screen. No echo on the way would do that.
+     */
+    private Path shouter() throws IOException {
+        var program =
+                HexFormat.of()
+                        .parseHex(
+                                "fbf4" // wait: sti; hlt
+                                        + "b401cd167406" // Is there a key? If not, go to line.
+                                        + "30e4cd16eb0b" // Take the key, and go to write.
+                                        + "bafd03eca80174ea" // line: Is there a byte? If not, wait.
+                                        + "b2f8ec" // Take the byte.
+                                        + "3c6172022c20" // write: Make a capital of a small letter.
+                                        + "baf803ee" // Send it on the line.
+                                        + "b40ecd10ebd7"); // Show it on the screen, and wait.
+        var image = new byte[1024 * 1024];
+        System.arraycopy(program, 0, image, 0, program.length);
+        image[510] = 0x55;
+        image[511] = (byte) 0xaa;
+        return Files.write(folder.resolve("shouter.img"), image);
+    }
+}
