@@ -33,8 +33,6 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-11-01T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>25</maven.compiler.release>
-    <!-- What npm alone has is fetched from here. -Dbelay.npm names a mirror instead. -->
-    <belay.npm>https://registry.npmjs.org</belay.npm>
     <scala>2.13</scala>
     <record-builder>52</record-builder>
     <!-- What needs root, network namespaces or QEMU runs in profile real, as ./belay test has it. -->
@@ -314,7 +312,7 @@
                 <goal>wget</goal>
               </goals>
               <configuration>
-                <url>${belay.npm}/@novnc/novnc/-/novnc-1.7.0.tgz</url>
+                <url>${env.BELAY_NPM}/@novnc/novnc/-/novnc-1.7.0.tgz</url>
                 <sha512>b9c1093b1e13d9abc844295ea1d93b6286d98f93b619ad8078b7d0ebd03fca31bd1c76dadbe3c38304a437716db6b986fbbd191b1db5b0494d168b8ad77473c8</sha512>
                 <unpack>true</unpack>
                 <failOnError>false</failOnError>
@@ -329,7 +327,7 @@
                 <goal>wget</goal>
               </goals>
               <configuration>
-                <url>${belay.npm}/@xterm/xterm/-/xterm-6.0.0.tgz</url>
+                <url>${env.BELAY_NPM}/@xterm/xterm/-/xterm-6.0.0.tgz</url>
                 <sha512>4d0c037501adc300edfb67202832e7d0845a4b162ed6d4948e029aad20e450cd193624915c5a63c44b2f73f66073992ae68989f95d1af3f908336583dec30e62</sha512>
                 <unpack>true</unpack>
                 <includes>

@@ -92,13 +92,23 @@
     </dependency>
   </dependencies>
 
-  <build>
-    <plugins>
-      <!-- The parent names what this fetches for the console. -->
-      <plugin>
-        <groupId>io.github.download-maven-plugin</groupId>
-        <artifactId>download-maven-plugin</artifactId>
-      </plugin>
-    </plugins>
-  </build>
+  <profiles>
+    <!-- The parent names what this fetches for the console, and mvnw from where. -->
+    <profile>
+      <id>npm</id>
+      <activation>
+        <property>
+          <name>env.BELAY_NPM</name>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>io.github.download-maven-plugin</groupId>
+            <artifactId>download-maven-plugin</artifactId>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

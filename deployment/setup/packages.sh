@@ -18,6 +18,7 @@ cpio cpio
 xz xz-utils
 flock util-linux
 mvn maven
+npm npm
 unzip unzip
 LIST
   # A static libc to link the leash and the guest's programs with.

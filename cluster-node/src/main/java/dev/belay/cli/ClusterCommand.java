@@ -183,11 +183,12 @@ final class ClusterCommand {
         var all = names(state, _ -> true);
         var away = names(state, node -> !answers(node));
         var seconds = String.format(Locale.ROOT, "%.0f s", took.toMillis() / 1000.0);
+        var speak = all.size() == 1 ? "speaks" : "speak";
         if (off ? isOff(state) : isOn(state)) {
             return off
-                    ? "%s speak readably again. %s.".formatted(join(all), seconds)
+                    ? "%s %s readably again. %s.".formatted(join(all), speak, seconds)
                     : "%s %s encrypted. Strangers reach only the API, and the port for belay join. %s."
-                            .formatted(join(all), all.size() == 1 ? "speaks" : "speak", seconds);
+                            .formatted(join(all), speak, seconds);
         }
         if (!away.isEmpty()) {
             return off
