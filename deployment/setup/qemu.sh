@@ -14,7 +14,7 @@ set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 needed=11.1
-private=$belay_cache/qemu-$needed-3 # the last number counts changes to this recipe
+private=$belay_cache/qemu-$needed-4 # the last number counts changes to this recipe
 programs="qemu-system-x86_64 qemu-storage-daemon qemu-img"
 
 system_qemu() {
@@ -38,13 +38,21 @@ unpack() {
   debian_closure "$belay_staging" "$debian_release-backports" qemu-system-x86 qemu-utils ovmf
 }
 
+# Of all builds of UEFI, those stay that UefiFiles names.
+keep_uefi() {
+  local file others=() kept=(OVMF_CODE_4M.fd OVMF_CODE_4M.secboot.fd OVMF_VARS_4M.ms.fd)
+  for file in "${kept[@]}"; do others+=(! -name "$file"); done
+  find "$belay_staging"/usr/share/{OVMF,ovmf,qemu/OVMF.fd} ! -type d "${others[@]}" -delete
+  for file in "${kept[@]}"; do
+    [ -s "$belay_staging/usr/share/OVMF/$file" ] || die "Debian's package ovmf has no $file any more"
+  done
+}
+
 make_private() {
   local program
   quietly "fetching QEMU $needed (46 MB)" "$belay_cache/qemu.log" unpack
   (cd "$belay_staging" && rm -rf etc var usr/sbin usr/share/man usr/share/locale usr/share/info)
-  # Of UEFI only the code without Secure Boot: see QemuSettings.
-  find "$belay_staging"/usr/share/{OVMF,ovmf,qemu/OVMF.fd} ! -type d ! -name OVMF_CODE_4M.fd -delete
-  [ -s "$belay_staging/usr/share/OVMF/OVMF_CODE_4M.fd" ] || die "Debian's package ovmf has no OVMF_CODE_4M.fd any more"
+  keep_uefi
   # Whoever hands QEMU on has to hand these on with it.
   find "$belay_staging/usr/share/doc" -type f ! -name copyright -delete
   mkdir "$belay_staging/bin"

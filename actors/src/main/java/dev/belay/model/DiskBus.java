@@ -4,5 +4,7 @@ package dev.belay.model;
 public enum DiskBus {
     VIRTIO,
     /** For guests that do not know virtio, or not yet. */
-    SATA
+    SATA,
+    /** The guest sees no disk, but the flash memory in which UEFI keeps its variables. */
+    FLASH
 }

@@ -23,6 +23,20 @@ public record DiskSpec(
         int sizeMiB,
         boolean readOnly,
         DiskBus bus) {
+    /**
+     * The flash memory of a VM with Secure Boot. As a mirrored disk it is copied, saved and kept
+     * with the others. Without an image it begins as the one that came with its server's UEFI.
+     */
+    public static final DiskSpec UEFI_VARIABLES =
+            new DiskSpec(
+                    "uefi-variables",
+                    DiskKind.MIRRORED,
+                    Optional.empty(),
+                    "raw",
+                    0,
+                    false,
+                    DiskBus.FLASH);
+
     /** A disk that the guest can write. */
     public DiskSpec(String name, DiskKind kind, Optional<String> path, String format, int sizeMiB) {
         this(name, kind, path, format, sizeMiB, false);
@@ -42,6 +56,10 @@ public record DiskSpec(
     /** Whether the guest writes into the file at {@code path} itself. */
     public boolean writesToPath() {
         return !kind.isMade() && !readOnly;
+    }
+
+    public boolean isFlash() {
+        return bus == DiskBus.FLASH;
     }
 
     public DiskSpec withFormat(String found) {

@@ -24,7 +24,8 @@ import java.util.stream.Stream;
  * @param system what runs in it, which decides how its clock and processor look
  * @param cdroms its CD drives; it boots from the first medium if its first disk has no system
  * @param firmware what boots it. UEFI needs another type of machine, and keeps its variables in the
- *     guest's memory: they are there after a failover in lockstep, and gone after a cold start
+ *     guest's memory: they are there after a failover in lockstep, and gone after a cold start.
+ *     With Secure Boot they are on one of its disks
  * @param cloudInit what its guest is told at its first start
  */
 @RecordBuilder
@@ -115,6 +116,11 @@ public record VmSpec(
                 .filter(k -> disks.get(k).kind() == DiskKind.MIRRORED)
                 .boxed()
                 .toList();
+    }
+
+    /** The index of the disk with UEFI's variables; empty: the VM has no Secure Boot. */
+    public Optional<Integer> flash() {
+        return mirroredDisks().stream().filter(k -> disks.get(k).isFlash()).findFirst();
     }
 
     /** The address that the user gave the first card that has one. */

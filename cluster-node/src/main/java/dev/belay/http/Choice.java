@@ -25,7 +25,9 @@ record Choice<E extends Enum<E>>(List<E> offered) {
     static final Choice<Firmware> FIRMWARE = new Choice<>(List.of(Firmware.values()));
 
     Optional<E> of(String word) {
-        return offered.stream().filter(one -> one.name().equalsIgnoreCase(word)).findFirst();
+        return offered.stream()
+                .filter(one -> one.name().equalsIgnoreCase(word.replace('-', '_')))
+                .findFirst();
     }
 
     String example() {
@@ -37,6 +39,6 @@ record Choice<E extends Enum<E>>(List<E> offered) {
     }
 
     private static String word(Enum<?> value) {
-        return value.name().toLowerCase(Locale.ROOT);
+        return value.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 }

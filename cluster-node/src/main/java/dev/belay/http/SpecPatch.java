@@ -19,8 +19,6 @@ record SpecPatch(
         Optional<Integer> memoryMiB,
         Optional<Integer> priority,
         Map<String, Integer> disks) {
-    private static final int MOST_DISKS = 16;
-
     private record Size(String disk, int sizeMiB) {}
 
     static SpecPatch read(HttpEntity.Strict body) {
@@ -30,7 +28,10 @@ record SpecPatch(
 
     private static SpecPatch read(Fields fields) {
         var sizes = new HashMap<String, Integer>();
-        fields.list("disks", MOST_DISKS, element -> fields.object(element).map(SpecPatch::size))
+        fields.list(
+                        "disks",
+                        SpecReader.MOST_DISKS,
+                        element -> fields.object(element).map(SpecPatch::size))
                 .forEach(size -> sizes.put(size.disk(), size.sizeMiB()));
         return new SpecPatch(
                 number(fields, "cpus", 1, SpecReader.MOST_CPUS),
@@ -78,6 +79,10 @@ record SpecPatch(
                                     spec.disks().stream()
                                             .map(DiskSpec::name)
                                             .collect(Collectors.joining(", "))));
+        }
+        if (known.get().isFlash()) {
+            throw refusal(
+                    "the disk '%s' is UEFI's flash memory, whose size is fixed".formatted(disk));
         }
         if (!known.get().kind().isMade()) {
             throw refusal(

@@ -35,6 +35,7 @@ import java.util.stream.Stream;
 /** The rules of a VM's specification, field by field. */
 final class SpecReader {
     static final int MOST_CPUS = 64;
+    static final int MOST_DISKS = 16;
     static final int LEAST_MEMORY_MIB = 16;
     static final int MOST_MEMORY_MIB = 4 * 1024 * 1024;
     static final int MOST_DISK_MIB = 64 * 1024 * 1024;
@@ -45,7 +46,6 @@ final class SpecReader {
     /** The ports of the one controller that a VM has. */
     private static final int MOST_SATA = 6;
 
-    private static final String SECURE = "uefi-secure";
     private static final int LONGEST_PATH = 1024;
     private static final int LEAST_BUDGET_MILLIS = 50;
     private static final int MOST_BUDGET_MILLIS = 10_000;
@@ -92,7 +92,7 @@ final class SpecReader {
         int priority = vm.number("priority", 0, 1000, Optional.of(100));
         var placement = vm.object("placement").map(this::placement).orElse(Placement.ANYWHERE);
         var boot = boot();
-        var disks = vm.list("disks", 16, this::disk);
+        var disks = vm.list("disks", MOST_DISKS, this::disk);
         unique("disks", disks.stream().map(DiskSpec::name).toList());
         if (disks.isEmpty() && !vm.has("kernel") && !vm.faulty("kernel") && !vm.faulty("disks")) {
             vm.fault(
@@ -109,13 +109,13 @@ final class SpecReader {
         var cdroms = vm.list("cdroms", MOST_SATA, this::cdrom);
         unique("cdroms", cdroms.stream().map(CdromSpec::name).toList());
         refuseTooManyPorts(disks, cdroms);
-        var firmware = firmware();
+        var firmware = vm.choice("firmware", Choice.FIRMWARE).orElse(Firmware.BIOS);
         var cloudInit = FirstStart.read(vm);
         vm.refuseOthers(wasShown ? SHOWN : Set.of());
         return VmSpec.of(name, memory)
                 .withCpus(cpus)
                 .withBoot(boot)
-                .withDisks(disks)
+                .withDisks(FlashDisk.among(disks, firmware, vm))
                 .withNics(nics)
                 .withLevel(level)
                 .withPlacement(placement)
@@ -128,18 +128,6 @@ final class SpecReader {
                 .withCdroms(cdroms)
                 .withFirmware(firmware)
                 .withCloudInit(cloudInit);
-    }
-
-    /** Whoever asks for Secure Boot hears why there is none. */
-    private Firmware firmware() {
-        if (vm.text("firmware", 100).filter(SECURE::equalsIgnoreCase).isPresent()) {
-            vm.fault(
-                    "firmware",
-                    "there is no Secure Boot: its keys lie in a flash memory that no second server gets in time, and after a failover the VM might never boot again. Write firmware: uefi, and install a system that boots without it");
-        }
-        return vm.faulty("firmware")
-                ? Firmware.BIOS
-                : vm.choice("firmware", Choice.FIRMWARE).orElse(Firmware.BIOS);
     }
 
     /** CD drives and SATA disks stand at the same controller. */
@@ -277,7 +265,8 @@ final class SpecReader {
         if (!file && given.isPresent() && !kind.isMade()) {
             disk.fault("path", "missing; a %s disk needs %s".formatted(word(kind), PATH_FORM));
         }
-        var size = size(disk, kind, file);
+        var bus = disk.choice("bus", Choice.DISK_BUS).orElse(DiskBus.VIRTIO);
+        var size = size(disk, kind, file || bus == DiskBus.FLASH);
         var where = path.or(() -> image);
         var format = format(disk, where);
         boolean readOnly = disk.flag("readOnly", false);
@@ -287,7 +276,6 @@ final class SpecReader {
                     "only for a shared or local disk: %s %s one is the VM's own, and its image is never written to"
                             .formatted(article(kind), word(kind)));
         }
-        var bus = disk.choice("bus", Choice.DISK_BUS).orElse(DiskBus.VIRTIO);
         disk.refuseOthers();
         return new DiskSpec(name, kind, where, format, size, readOnly, bus);
     }

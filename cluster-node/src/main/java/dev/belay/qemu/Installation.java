@@ -233,7 +233,8 @@ public final class Installation {
     public static String machine(String configured, Firmware firmware) {
         return switch (firmware) {
             case BIOS -> configured;
-            case UEFI -> configured.equals("pc") ? "q35" : configured.replace("i440fx", "q35");
+            case UEFI, UEFI_SECURE ->
+                    configured.equals("pc") ? "q35" : configured.replace("i440fx", "q35");
         };
     }
 

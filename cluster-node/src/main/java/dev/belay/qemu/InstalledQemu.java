@@ -160,7 +160,7 @@ final class InstalledQemu {
         }
         otherMachine(
                         line,
-                        QemuCommand.machine(settings, waits.machine(), spec.firmware()),
+                        QemuCommand.machine(settings, waits.machine(), spec),
                         QemuCommand.cpu(settings, spec))
                 .ifPresent(other -> {
                     throw new HypervisorException(

@@ -3,7 +3,6 @@ package dev.belay.qemu;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
-import dev.belay.model.Firmware;
 import dev.belay.model.Level;
 import dev.belay.model.NicSpec;
 import dev.belay.model.VmName;
@@ -138,11 +137,13 @@ public final class SpecCheck {
                         readable("initrd", boot.initrd(), problems);
                     }
                 });
-        if (spec.firmware() == Firmware.UEFI && !Files.isReadable(settings.uefi())) {
-            problems.add(
-                    "This server has no UEFI for VMs: expected it at %s. Install the package ovmf."
-                            .formatted(settings.uefi()));
-        }
+        settings.uefi()
+                .code(spec.firmware())
+                .filter(code -> !Files.isReadable(code))
+                .map(
+                        "This server has no UEFI for VMs: expected it at %s. Install the package ovmf."
+                                ::formatted)
+                .ifPresent(problems::add);
         for (var drive : spec.cdroms()) {
             drive.image()
                     .ifPresent(path ->

@@ -1127,7 +1127,7 @@ components:
         screen: {type: boolean, description: 'whether the guest gets a graphics card, a keyboard and a mouse; true for a new VM when left out'}
         system: {type: string, description: 'linux (when left out) or windows, which wants another clock and another processor'}
         cdroms: {type: array, items: {$ref: '#/components/schemas/CdromWish'}}
-        firmware: {type: string, description: 'what boots it: bios (when left out) or uefi'}
+        firmware: {type: string, description: 'what boots it: bios (when left out), uefi, or uefi-secure, which is UEFI with Secure Boot and not for level system'}
         cloudInit: {$ref: '#/components/schemas/CloudInitWish'}
         priority: {type: integer, format: int32, minimum: 0, maximum: 1000, description: '100 when left out; the higher comes first when there is not room for all, or many start'}
         placement: {$ref: '#/components/schemas/Placement'}
@@ -1147,7 +1147,7 @@ components:
         format: {type: string, description: 'raw or qcow2; left out: a server looks, and what it finds stays'}
         sizeMiB: {allOf: [{$ref: '#/components/schemas/Size'}], description: 'of an ephemeral or mirrored disk; beside an image: at least as large'}
         readOnly: {type: boolean, default: false, description: 'of a shared or local disk: several VMs may have it'}
-        bus: {type: string, description: 'virtio (when left out), or sata for guests that do not know virtio'}
+        bus: {type: string, description: 'virtio (when left out), or sata for guests that do not know virtio; flash is only for the disk that Belay adds for Secure Boot'}
     Delivery:
       type: object
       required: [way, fault, said]
@@ -1298,7 +1298,7 @@ components:
         screen: {type: boolean, nullable: true, description: 'null: it is older than screens are, and has none'}
         system: {type: string, enum: [LINUX, WINDOWS, null], nullable: true}
         cdroms: {type: array, items: {$ref: '#/components/schemas/Cdrom'}}
-        firmware: {type: string, enum: [BIOS, UEFI, null], nullable: true}
+        firmware: {type: string, enum: [BIOS, UEFI, UEFI_SECURE, null], nullable: true}
         cloudInit: {allOf: [{$ref: '#/components/schemas/CloudInit'}]}
         placement: {allOf: [{$ref: '#/components/schemas/Placement'}]}
         kernel: {type: string, nullable: true}
@@ -1343,7 +1343,7 @@ components:
         format: {type: string, enum: [raw, qcow2]}
         sizeMiB: {type: integer, format: int32, description: '0: as large as its file or image'}
         readOnly: {type: boolean, description: the guest cannot write it}
-        bus: {type: string, enum: [VIRTIO, SATA]}
+        bus: {type: string, enum: [VIRTIO, SATA, FLASH], description: 'FLASH: the disk uefi-variables, which Belay adds for Secure Boot'}
     Cdrom:
       type: object
       required: [name, image]

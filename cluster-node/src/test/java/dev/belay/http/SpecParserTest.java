@@ -266,9 +266,9 @@ class SpecParserTest {
                 "nics: [{bridge: br0, mac: '00:00:00:00:00:00'}] | nics[0].mac | MAC",
                 "nics: [{bridge: b, mac: '52:54:00:12:34:56'}, {bridge: b, mac: '52:54:00:12:34:56'}] | nics[1].mac | unique",
                 "cdroms: [{name: a}, {name: a}] | cdroms[1].name | unique",
-                "firmware: efi | firmware | one of bios, uefi, but got",
+                "firmware: efi | firmware | one of bios, uefi, uefi-secure, but got",
                 "firmware: [] | firmware | text",
-                "firmware: uefi-secure | firmware | no Secure Boot",
+                "disks: [{name: uefi-variables, kind: mirrored, bus: flash}] | disks[0].bus | Belay adds by itself",
                 "cloudInit: {hostname: a_b} | cloudInit.hostname | letters, digits",
                 "cloudInit: {sshKeys: [-----BEGIN]} | cloudInit.sshKeys[0] | .pub file",
                 "cloudInit: {userData: 'packages: []'} | cloudInit.userData | #cloud-config",
@@ -292,6 +292,25 @@ class SpecParserTest {
         assertThat(faults).hasSize(1);
         assertThat(faults.getFirst().field()).isEqualTo(field);
         assertThat(faults.getFirst().why()).contains(why);
+    }
+
+    @Test
+    void secureBootBringsItsOwnDiskOnceAlsoIfWhatIsShownIsReadAgain() {
+        var secure = "{name: web, memoryMiB: 128, firmware: uefi-secure, disks: [%s]}";
+        var spec = parsed(secure.formatted("{name: root, kind: mirrored, sizeMiB: 8}"));
+
+        assertThat(spec.disks()).hasSize(2).endsWith(DiskSpec.UEFI_VARIABLES);
+        var shown = SpecFields.of(spec);
+        assertThat(parsed(shown.toString())).isEqualTo(spec);
+        assertThat(faults(secure.formatted("{name: uefi-variables, kind: mirrored, sizeMiB: 8}")))
+                .extracting(Fault::field)
+                .containsExactly("disks[0].name");
+        assertThat(
+                        faults(
+                                secure.formatted(
+                                        "{name: uefi-variables, kind: mirrored, bus: flash, sizeMiB: 8}")))
+                .extracting(Fault::field)
+                .containsExactly("disks[0].bus");
     }
 
     @Test

@@ -2,8 +2,10 @@ package dev.belay.qemu.disk;
 
 import dev.belay.model.CdromSpec;
 import dev.belay.model.ClusterImage;
+import dev.belay.model.DiskSpec;
 import dev.belay.model.VmSpec;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.UefiFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -12,10 +14,12 @@ import java.util.Optional;
 /**
  * Where this server has the images of the cluster. Specifications name those without a path, for
  * each server has its own folder; QEMU needs one.
+ *
+ * @param uefi has the image that the flash memory of a VM with Secure Boot begins as
  */
-public record ImagePaths(Path root) {
+public record ImagePaths(Path root, UefiFiles uefi) {
     public static ImagePaths of(QemuSettings settings) {
-        return new ImagePaths(settings.disksDir().resolve("images"));
+        return new ImagePaths(settings.disksDir().resolve("images"), settings.uefi());
     }
 
     public Path file(ClusterImage image) {
@@ -24,14 +28,14 @@ public record ImagePaths(Path root) {
 
     /** The VM with a path for each image, whether or not the image is here. */
     public VmSpec in(VmSpec spec) {
-        return spec.withDisks(
-                        spec.disks().stream()
-                                .map(disk ->
-                                        disk.path()
-                                                .map(path -> disk.withPath(file(path)))
-                                                .orElse(disk))
-                                .toList())
+        return spec.withDisks(spec.disks().stream().map(this::in).toList())
                 .withCdroms(in(spec.cdroms()));
+    }
+
+    private DiskSpec in(DiskSpec disk) {
+        return disk.isFlash() && disk.path().isEmpty()
+                ? disk.withPath(uefi.firstVariables().toString())
+                : disk.path().map(path -> disk.withPath(file(path))).orElse(disk);
     }
 
     public List<CdromSpec> in(List<CdromSpec> drives) {

@@ -43,9 +43,6 @@ public record QemuSettings(
 
     public static final Duration DEFAULT_PATIENCE = Duration.ofSeconds(15);
 
-    /** As Debian's package {@code ovmf} has it. */
-    private static final String UEFI = "usr/share/OVMF/OVMF_CODE_4M.fd";
-
     public QemuSettings {
         runDir = runDir.toAbsolutePath().normalize();
         disksDir = disksDir.toAbsolutePath().normalize();
@@ -71,10 +68,8 @@ public record QemuSettings(
                 pairs);
     }
 
-    /** The code of UEFI that came with this QEMU, or else the one that is installed here. */
-    public Path uefi() {
-        var own = system.resolveSibling("..").resolve(UEFI).normalize();
-        return Files.exists(own) ? own : Path.of("/").resolve(UEFI);
+    public UefiFiles uefi() {
+        return new UefiFiles(system);
     }
 
     /** With the usual settings for lockstep. */

@@ -56,8 +56,11 @@ final class DiskCopies {
     /** The data of each disk that is copied whole, by the disk's number. */
     private final Map<Integer, DiskData> data = new HashMap<>();
 
-    /** What has changed is being copied: until that is over it must be there to say so. */
-    private boolean refilling;
+    /**
+     * The disks of which what has changed is being copied: until that is over it must be there to
+     * say so.
+     */
+    private List<Integer> refilling = List.of();
 
     /**
      * @param disks by their numbers in the spec
@@ -98,7 +101,11 @@ final class DiskCopies {
             Reach.check(at);
         }
         legs().forEach(leg -> bitmaps.put(leg, qmp.bitmaps(leg)));
-        refilling = noted.isPresent();
+        // QEMU does not repeat a write to UEFI's flash that failed, so a bitmap may have missed it.
+        refilling =
+                disks.stream()
+                        .filter(k -> noted.isPresent() && !manifest.spec().disks().get(k).isFlash())
+                        .toList();
         for (var k : disks) {
             checkAborted.run();
             qmp.run("blockdev-add", PairCommand.ownNode(settings, manifest, k, secondary));
@@ -116,7 +123,7 @@ final class DiskCopies {
             }
             var disk = manifest.spec().disks().get(k);
             // An ephemeral disk's file has other places than the disk.
-            if (noted.isEmpty() && disk.kind() == DiskKind.MIRRORED) {
+            if (!refilling.contains(k) && disk.kind() == DiskKind.MIRRORED) {
                 data.put(
                         k,
                         DiskData.of(
@@ -127,7 +134,7 @@ final class DiskCopies {
                                                 manifest.right().epoch())));
             }
             mirror(k);
-            noted.ifPresent(bitmap -> refill(k, bitmap));
+            noted.filter(_ -> refilling.contains(k)).ifPresent(bitmap -> refill(k, bitmap));
         }
     }
 
@@ -150,7 +157,7 @@ final class DiskCopies {
                         .put("job-id", PairCommand.mirrorJob(k, secondary))
                         .put("device", QemuCommand.vd(k))
                         .put("target", name.apply(k))
-                        .put("sync", noted.isPresent() ? "none" : "full")
+                        .put("sync", refilling.contains(k) ? "none" : "full")
                         .put("copy-mode", "write-blocking")
                         .put("on-source-error", "stop")
                         .put("on-target-error", "stop")
@@ -235,24 +242,25 @@ final class DiskCopies {
         var ready = 0;
         for (var k : disks) {
             var mirror = going(jobs.get(PairCommand.mirrorJob(k, secondary)), k);
-            var job =
-                    refilling ? unbroken(jobs.get(PairCommand.refillJob(k, secondary)), k) : mirror;
+            boolean refills = refilling.contains(k);
+            var job = refills ? unbroken(jobs.get(PairCommand.refillJob(k, secondary)), k) : mirror;
             long offset = job.path("offset").asLong();
             var whole = data.get(k);
             place += offset;
             done += whole == null ? offset : whole.before(offset);
             total += whole == null ? job.path("len").asLong() : whole.total();
-            var copied = !refilling || job.path("status").asText().equals("pending");
+            var copied = !refills || job.path("status").asText().equals("pending");
             ready += copied && mirror.path("status").asText().equals("ready") ? 1 : 0;
         }
         return new Copied(place, done, total, ready == disks.size());
     }
 
     private void endRefills() {
-        if (!refilling) {
+        var refilled = refilling;
+        if (refilled.isEmpty()) {
             return;
         }
-        for (var k : disks) {
+        for (var k : refilled) {
             if (!new KeptBlocks(qmp, PairCommand.kept(k, secondary)).areWhole()) {
                 throw brokeOff(k, "the other server did not take a block that had to be kept");
             }
@@ -263,13 +271,13 @@ final class DiskCopies {
                         END_LIMIT,
                         () -> {
                             var jobs = qmp.jobs();
-                            return disks.stream().allMatch(k -> isRefilled(jobs, k));
+                            return refilled.stream().allMatch(k -> isRefilled(jobs, k));
                         });
         if (!ended) {
-            throw brokeOff(disks.getFirst(), "it does not end");
+            throw brokeOff(refilled.getFirst(), "it does not end");
         }
-        refilling = false;
-        for (var k : disks) {
+        refilling = List.of();
+        for (var k : refilled) {
             qmp.run("job-dismiss", refill(k));
             qmp.deleteNodes(List.of(PairCommand.changed(k, secondary)));
         }

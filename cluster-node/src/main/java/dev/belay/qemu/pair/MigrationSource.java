@@ -29,6 +29,7 @@ public final class MigrationSource {
     private final RaiseNews news;
     private final long memoryBytes;
     private final DiskCopies copies;
+    private final FlashWatch flash;
 
     public MigrationSource(
             QemuSettings settings,
@@ -46,6 +47,7 @@ public final class MigrationSource {
         this.news = news;
         var manifest = replica.manifest();
         this.memoryBytes = manifest.spec().memoryMiB() * QemuImg.MIB;
+        this.flash = new FlashWatch(qmp, manifest.spec());
         var target = state.partner().epoch();
         // What it borrows is there already.
         copied =
@@ -70,6 +72,7 @@ public final class MigrationSource {
             copies.begin(state.at(), told, checkAborted);
             laps.lap(copies.await(told, checkAborted));
         }
+        flash.begin();
         // Else a guest that writes faster than its memory is sent would never leave.
         var memory = new MemoryCopy(qmp, state.at(), "auto-converge");
         memory.run(
@@ -77,6 +80,7 @@ public final class MigrationSource {
                 copied.isEmpty() ? told(0, 100) : told(50, 100),
                 this::check);
         laps.lap("copied the memory");
+        flash.refuseIfWritten();
         checkAsked.run();
         copies.finish();
         if (!memory.finish("completed", settings.pairs().join(), checkAborted)) {

@@ -14,6 +14,7 @@ import dev.belay.model.VmSpec;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.ReplicaFiles.Role;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalInt;
@@ -103,9 +104,13 @@ public final class QemuCommand {
         var line = new ArrayList<String>();
         line.add(settings.system().toString());
         line.addAll(List.of("-name", "guest=" + spec.name()));
-        line.addAll(List.of("-machine", machine(settings, machine, spec.firmware())));
-        if (spec.firmware() == Firmware.UEFI) {
-            line.addAll(List.of("-blockdev", uefi(settings).toString()));
+        line.addAll(List.of("-machine", machine(settings, machine, spec)));
+        settings.uefi()
+                .code(spec.firmware())
+                .ifPresent(code -> line.addAll(List.of("-blockdev", uefi(code).toString())));
+        if (spec.flash().isPresent()) {
+            // Only the firmware may write there, or the guest's system could change the keys.
+            line.addAll(List.of("-global", "driver=cfi.pflash01,property=secure,value=on"));
         }
         line.addAll(processor(settings, spec));
         line.addAll(List.of("-m", Integer.toString(spec.memoryMiB())));
@@ -259,23 +264,25 @@ public final class QemuCommand {
     /**
      * @param type a versioned one
      */
-    public static String machine(QemuSettings settings, String type, Firmware firmware) {
+    public static String machine(QemuSettings settings, String type, VmSpec spec) {
         return type
                 + ",accel="
                 + settings.accel()
-                + (firmware == Firmware.UEFI ? ",pflash0=" + UEFI : "");
+                + (spec.firmware() == Firmware.BIOS ? "" : ",pflash0=" + UEFI)
+                + spec.flash().map(k -> ",smm=on,pflash1=" + vd(k)).orElse("");
     }
 
     /**
      * The code alone. QEMU does not mark a flash as changed when it writes there, so a second copy
-     * would lack variables that were kept in one. Without it they are in the guest's memory.
+     * would lack variables that were kept in one. Without it they are in the guest's memory. Only
+     * Secure Boot cannot do without.
      */
-    private static ObjectNode uefi(QemuSettings settings) {
+    private static ObjectNode uefi(Path code) {
         return JSON.createObjectNode()
                 .put("driver", "file")
                 .put("node-name", UEFI)
                 .put("read-only", true)
-                .put("filename", settings.uefi().toString());
+                .put("filename", code.toString());
     }
 
     private static void boot(VmSpec spec, List<String> line) {
@@ -358,6 +365,10 @@ public final class QemuCommand {
 
     /** What fails stops the guest, which may do better elsewhere. */
     public static List<String> device(VmSpec spec, int k) {
+        if (spec.disks().get(k).isFlash()) {
+            // The machine itself has that device.
+            return List.of();
+        }
         boolean isSata = spec.disks().get(k).bus() == DiskBus.SATA;
         return List.of(
                 "-device",

@@ -142,6 +142,20 @@ class ReplicaTextTest {
     }
 
     @Test
+    void secureBootHasItsVariablesInAFlashThatOnlyTheFirmwareWrites() {
+        var line =
+                command(
+                        spec(Optional.empty())
+                                .withFirmware(Firmware.UEFI_SECURE)
+                                .withDisks(List.of(DATA, DiskSpec.UEFI_VARIABLES)));
+        assertThat(line)
+                .contains("pc-i440fx-11.1,accel=kvm:tcg,pflash0=uefi0,smm=on,pflash1=vd1")
+                .contains("driver=cfi.pflash01,property=secure,value=on")
+                .anyMatch(word -> word.contains("OVMF_CODE_4M.secboot.fd"))
+                .noneMatch(word -> word.contains("drive=vd1"));
+    }
+
+    @Test
     void uefiGetsAMachineAsOldAsTheOthers() {
         assertThat(Installation.machine("pc", Firmware.BIOS)).isEqualTo("pc");
         assertThat(Installation.machine("pc", Firmware.UEFI)).isEqualTo("q35");

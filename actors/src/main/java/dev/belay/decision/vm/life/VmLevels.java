@@ -11,6 +11,7 @@ import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.DiskKind;
+import dev.belay.model.Firmware;
 import dev.belay.model.Level;
 import dev.belay.model.VmSpec;
 import java.util.ArrayList;
@@ -33,8 +34,16 @@ public final class VmLevels {
     static Optional<Rejected<VmEvent, VmAction>> refusal(VmSpec spec, Level level) {
         return switch (level) {
             case RESTART -> Optional.empty();
-            case COMPONENT, SYSTEM -> onTwo(spec, level);
+            case COMPONENT -> onTwo(spec, level);
+            case SYSTEM -> secureBoot(spec).or(() -> onTwo(spec, level));
         };
+    }
+
+    private static Optional<Rejected<VmEvent, VmAction>> secureBoot(VmSpec spec) {
+        return spec.firmware() == Firmware.UEFI_SECURE
+                ? refused(
+                        "Level SYSTEM cannot carry Secure Boot: its keys lie in a flash memory that checkpoints leave out, and after a failover the VM might never boot again. Choose level COMPONENT, or write firmware: uefi")
+                : Optional.empty();
     }
 
     private static Optional<Rejected<VmEvent, VmAction>> onTwo(VmSpec spec, Level level) {

@@ -1,0 +1,42 @@
+package dev.belay.qemu.pair;
+
+import dev.belay.model.VmSpec;
+import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.replica.HypervisorException;
+import java.util.Optional;
+
+/**
+ * Sees whether UEFI writes a variable while the guest's memory is copied. QEMU does not copy its
+ * flash memory again after such a write, and the other server would put the older bytes on the
+ * disk: a VM with such a gap in its variables may never boot again. Blocks.
+ */
+final class FlashWatch {
+    private static final String BITMAP = "flash-written";
+
+    private final PairQmp qmp;
+
+    /** Empty: the VM has no such flash memory. */
+    private final Optional<String> node;
+
+    FlashWatch(PairQmp qmp, VmSpec spec) {
+        this.qmp = qmp;
+        this.node = spec.flash().map(QemuCommand::vd);
+    }
+
+    /** Call this before the first page is sent. A move that was given up has left its bitmap. */
+    void begin() {
+        node.ifPresent(flash -> {
+            qmp.addBitmap(flash, BITMAP);
+            qmp.run("block-dirty-bitmap-clear", PairQmp.bitmap(flash, BITMAP));
+        });
+    }
+
+    /** Call this when the guest is paused for the last step. */
+    void refuseIfWritten() {
+        if (node.filter(flash -> qmp.noted(flash, BITMAP) > 0).isPresent()) {
+            throw new HypervisorException(
+                    "its UEFI wrote a variable while the memory was copied, as it does when the guest boots",
+                    true);
+        }
+    }
+}
