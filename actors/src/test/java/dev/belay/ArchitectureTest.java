@@ -10,6 +10,7 @@ import com.tngtech.archunit.core.domain.JavaMethodCall;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import dev.belay.decision.access.AccessEvent;
+import dev.belay.decision.cluster.BackupPlanEvent;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.cluster.DrillPlanEvent;
 import dev.belay.decision.cluster.EncryptionEvent;
@@ -167,12 +168,13 @@ class ArchitectureTest {
                                                 || type.isAssignableTo(AccessEvent.class)
                                                 || type.isAssignableTo(EncryptionEvent.class)
                                                 || type.isAssignableTo(ImageEvent.class)
-                                                || type.isAssignableTo(DrillPlanEvent.class));
+                                                || type.isAssignableTo(BackupPlanEvent.class)
+|| type.isAssignableTo(DrillPlanEvent.class));
                             }
                         })
                 .should()
                 .haveNameMatching(
-                        ".*\\$(VmCreated|DesireChanged|MoveAsked|LevelChanged|SpecChanged|DisksInherited|PlacementTried|NoServerFound|RightGranted|PairingTried|NoPartnerFound|PairGranted|RaiseProgressed|LockstepReached|PairEnded|SoloGranted|SoloReached|PairLost|LoserEnded|GuestSwitchedOff|TroubleBegan|TroubleEnded|MirrorReached|MirrorEnded|OwnDiskLeft|VmStarted|StopBegan|ReplicaEnded|StartFailed|BackOffBegan|VmSettled|FailoverBegan|FailoverAdvanced|LossProved|FailoverEnded|VmStopped|VmDeleted|ServerAdmitted|MemoryChanged|QemuTold|ComponentsChanged|LacksChanged|MemoryReserved|MemoryReleased|ServerDoubted|DoubtEnded|ServerFenced|FenceAgentFailed|FencingProved|LossCounted|LossForgotten|QuarantineBegan|QuarantineEnded|FreezeBegan|FreezeEnded|MaintenanceBegan|MaintenanceEnded|ProofVoided|TermsTold|ClusterFounded|TokenMade|NodeAdded|NodeRemoved|VotersChosen|EncryptionChosen|NodeKeyTold|KeyRenewalAsked|NodeKeyForgotten|PortsClosed|ImageAdded|ImageRemoved|ClusterDisarmed|LeaseTermsSet|ClusterArmed|UserAdded|PasswordSet|LoggedIn|LoggedOut|UserRemoved|TokenIssued|TokenRemoved|DrillsPlanned|DrillBegan|DrillEnded)")
+                        ".*\\$(VmCreated|DesireChanged|MoveAsked|LevelChanged|SpecChanged|DisksInherited|PlacementTried|NoServerFound|RightGranted|PairingTried|NoPartnerFound|PairGranted|RaiseProgressed|LockstepReached|PairEnded|SoloGranted|SoloReached|PairLost|LoserEnded|GuestSwitchedOff|TroubleBegan|TroubleEnded|MirrorReached|MirrorEnded|OwnDiskLeft|VmStarted|StopBegan|ReplicaEnded|StartFailed|BackOffBegan|VmSettled|FailoverBegan|FailoverAdvanced|LossProved|FailoverEnded|VmStopped|VmDeleted|ServerAdmitted|MemoryChanged|QemuTold|ComponentsChanged|LacksChanged|MemoryReserved|MemoryReleased|ServerDoubted|DoubtEnded|ServerFenced|FenceAgentFailed|FencingProved|LossCounted|LossForgotten|QuarantineBegan|QuarantineEnded|FreezeBegan|FreezeEnded|MaintenanceBegan|MaintenanceEnded|ProofVoided|TermsTold|ClusterFounded|TokenMade|NodeAdded|NodeRemoved|VotersChosen|EncryptionChosen|NodeKeyTold|KeyRenewalAsked|NodeKeyForgotten|PortsClosed|BackupsPlanned|BackupTried|ImageAdded|ImageRemoved|ClusterDisarmed|LeaseTermsSet|ClusterArmed|UserAdded|PasswordSet|LoggedIn|LoggedOut|UserRemoved|TokenIssued|TokenRemoved|DrillsPlanned|DrillBegan|DrillEnded)")
                 .check(CLASSES);
     }
 }

@@ -7,6 +7,8 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Asked;
+import dev.belay.decision.cluster.BackupPlanInput;
+import dev.belay.decision.cluster.BackupPlans;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.ClusterView;
@@ -233,6 +235,16 @@ public interface Admin {
      * it off.
      */
     CompletionStage<Outcome<GuestStreams>> backUp(VmState.Present vm, BackupOrder order);
+
+    /**
+     * Plans backups that Belay makes by itself, or tells of one.
+     *
+     * @param by who asked for it; empty: this node tells of a backup
+     */
+    CompletionStage<Outcome<BackupPlans>> request(BackupPlanInput request, Optional<Asked> by);
+
+    /** Which backups Belay makes by itself, and how the last ones went. */
+    BackupPlans backupPlans();
 
     /** Sends a test to all whom this node alerts. An empty list: there is nobody. */
     CompletionStage<List<Delivery>> testAlerts();

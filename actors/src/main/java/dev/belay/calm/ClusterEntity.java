@@ -42,7 +42,8 @@ public final class ClusterEntity
                     Told,
                     EncryptionEntity.Say,
                     ImageEntity.ImageWish,
-                    DrillPlanEntity.Say {}
+                    DrillPlanEntity.Say,
+                    BackupPlanEntity.BackupWord {}
 
     /** An operator's request; the sender waits for the outcome. */
     public record Request(ClusterInput.Request input, ActorRef<Reply<ClusterState>> replyTo)
@@ -128,7 +129,10 @@ public final class ClusterEntity
                 yield Effect().none();
             }
             case Told(var input) -> run(state, input);
-            case EncryptionEntity.Say _, ImageEntity.ImageWish _, DrillPlanEntity.Say _ ->
+            case EncryptionEntity.Say _,
+                    ImageEntity.ImageWish _,
+                    DrillPlanEntity.Say _,
+                    BackupPlanEntity.BackupWord _ ->
                     Effect().unhandled(); // These entities have names of their own.
         };
     }

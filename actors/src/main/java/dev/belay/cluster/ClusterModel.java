@@ -4,6 +4,9 @@ import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.AccessLife;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Asked;
+import dev.belay.decision.cluster.BackupPlanEvent;
+import dev.belay.decision.cluster.BackupPlanLife;
+import dev.belay.decision.cluster.BackupPlans;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.cluster.ClusterLife;
 import dev.belay.decision.cluster.ClusterState;
@@ -96,6 +99,7 @@ public final class ClusterModel implements AutoCloseable {
     private volatile Encryption encryption = Encryption.NEW;
     private volatile Images images = Images.NEW;
     private volatile DrillPlan drills = DrillPlan.NEW;
+    private volatile BackupPlans backups = BackupPlans.NEW;
     private volatile Set<ServerName> reachable = Set.of();
 
     /** How often something here has changed. */
@@ -202,6 +206,7 @@ public final class ClusterModel implements AutoCloseable {
                 case EncryptionEvent event -> encryption = EncryptionLife.apply(encryption, event);
                 case ImageEvent event -> images = ImageLife.apply(images, event);
                 case DrillPlanEvent event -> drills = DrillPlanLife.apply(drills, event);
+                case BackupPlanEvent event -> backups = BackupPlanLife.apply(backups, event);
                 default -> LOG.debug("not an event of Belay's entities: {}", entry);
             }
         } catch (RuntimeException e) {
@@ -376,6 +381,11 @@ public final class ClusterModel implements AutoCloseable {
     /** Which drills Belay begins by itself, and how the last ones went. */
     public DrillPlan drills() {
         return drills;
+    }
+
+    /** Which backups Belay makes by itself, and how the last ones went. */
+    public BackupPlans backups() {
+        return backups;
     }
 
     /** The cluster's state, with the times of a disarming as this node's clock reads them. */

@@ -4,18 +4,22 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.time.ZoneId;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
+import picocli.CommandLine.Spec;
 
 /** {@code belay vm backup}. */
 @Command(
         name = "backup",
         description = {
-            "Save the mirrored disks of a VM that runs, all as they are now",
+            "Save the mirrored disks of a VM that runs, all as they are now; or let Belay do that each day",
             "It goes on meanwhile. Ctrl-C breaks the backup off, and nothing of it is left."
         },
         mixinStandardHelpOptions = true)
@@ -31,11 +35,9 @@ final class VmBackupCommand implements Callable<Integer> {
     @Option(
             names = "--to",
             paramLabel = "<folder>",
-            required = true,
             description =
                     "A folder that is there on the VM's servers, an NFS mount say; the backup is a new folder in it")
-    @SuppressWarnings("NullAway.Init") // picocli sets it
-    private String to;
+    private String to = "";
 
     @Option(
             names = "--keep",
@@ -44,10 +46,94 @@ final class VmBackupCommand implements Callable<Integer> {
                     "So many backups of the VM stay in that folder; older ones are removed once this one is whole. Default: all stay")
     private Optional<Integer> keep = Optional.empty();
 
+    @Option(
+            names = "--every",
+            paramLabel = "day|never",
+            description =
+                    "Belay makes a backup now and then each day, and alerts if one fails or is missed; never: no longer")
+    private String every = "";
+
+    @Option(
+            names = "--at",
+            paramLabel = "<time>",
+            description = "With --every day: the time of day on this machine. Default: 03:00")
+    private Optional<String> at = Optional.empty();
+
+    @Spec
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private CommandSpec spec;
+
     private int told = -1;
 
     @Override
     public Integer call() {
+        fault().ifPresent(fault -> {
+            throw new ParameterException(spec.commandLine(), fault);
+        });
+        return switch (every) {
+            case "day" -> vm.target.run(this::plan);
+            case "never" -> vm.target.run(this::end);
+            default -> saveNow();
+        };
+    }
+
+    private Optional<String> fault() {
+        if (every.equals("never")) {
+            return Optional.of("Expected no --to, --keep or --at with --every never")
+                    .filter(_ -> !to.isEmpty() || keep.isPresent() || at.isPresent());
+        }
+        if (!every.isEmpty() && !every.equals("day")) {
+            return Optional.of(
+                    "Expected --every day or --every never, but got '%s'".formatted(every));
+        }
+        if (to.isEmpty()) {
+            return Optional.of("Expected a folder: --to /backup");
+        }
+        return at.filter(_ -> every.isEmpty()).map(_ -> "Expected --every day with --at");
+    }
+
+    private void plan(Session session) throws InterruptedException {
+        var body = ApiClient.MAPPER.createObjectNode();
+        body.put("to", to).put("zone", ZoneId.systemDefault().getId());
+        keep.ifPresent(number -> body.put("keep", number));
+        at.ifPresent(time -> body.put("at", time));
+        var answer = session.client().send("PUT", planPath(), ArmCommands.json(body));
+        session.print(
+                answer,
+                () ->
+                        answer.body()
+                                .valueStream()
+                                .filter(plan -> plan.path("vm").asText().equals(name))
+                                .forEach(plan -> session.out().println(inWords(plan))));
+    }
+
+    private String inWords(JsonNode plan) {
+        return "Belay saves %s in %s each day at %s (%s)%s. See how it goes: belay vm backups"
+                .formatted(
+                        name,
+                        to,
+                        plan.path("at").asText(),
+                        plan.path("zone").asText(),
+                        plan.hasNonNull("saved") || plan.hasNonNull("failed")
+                                ? ""
+                                : ", and for the first time now");
+    }
+
+    private void end(Session session) throws InterruptedException {
+        session.print(
+                session.client().change("DELETE", planPath()),
+                () ->
+                        session.out()
+                                .println(
+                                        "Belay makes no backups of %s by itself. Those that there are stay."
+                                                .formatted(name)));
+    }
+
+    private String planPath() {
+        return VmCommand.path(name) + "/backup/plan";
+    }
+
+    private int saveNow() {
         return vm.target.run(session -> {
             var path =
                     "%s/backup?to=%s%s"

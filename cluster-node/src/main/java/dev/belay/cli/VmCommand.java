@@ -34,6 +34,7 @@ import picocli.CommandLine.TypeConversionException;
             VmChangeCommand.class,
             VmDisksCommand.class,
             VmBackupCommand.class,
+            VmBackupsCommand.class,
             VmRestoreCommand.class,
             VmScreenCommand.class,
             VmScreenshotCommand.class,

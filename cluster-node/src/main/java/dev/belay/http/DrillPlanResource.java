@@ -22,8 +22,8 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 /** {@code /drills}: those that Belay begins by itself, and how the last ones went. */
 final class DrillPlanResource {
     private static final String PATH = "/api/v1/drills";
-    private static final String TIME = "([01]?[0-9]|2[0-3]):[0-5][0-9]";
-    private static final int MOST_ZONE = 60;
+    static final String TIME = "([01]?[0-9]|2[0-3]):[0-5][0-9]";
+    static final int MOST_ZONE = 60;
 
     private final Admin admin;
     private final Carrier carrier;

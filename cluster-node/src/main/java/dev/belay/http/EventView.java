@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cluster.JournalFeed.Entry;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Asked;
+import dev.belay.decision.cluster.BackupPlanEvent;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.cluster.DrillPlanEvent;
 import dev.belay.decision.cluster.EncryptionEvent;
@@ -65,6 +66,7 @@ record EventView(
             case EncryptionEvent e -> Optional.of(e.at());
             case ImageEvent e -> Optional.of(e.at());
             case DrillPlanEvent e -> Optional.of(e.at());
+            case BackupPlanEvent e -> Optional.of(e.at());
             case Object _ -> Optional.empty();
         };
     }

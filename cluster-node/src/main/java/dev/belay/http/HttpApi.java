@@ -29,6 +29,7 @@ public final class HttpApi extends AllDirectives {
     private final Limits limits;
     private final GuestResource guests;
     private final BackupResource backups;
+    private final BackupPlanResource backupPlans;
     private final DiskResource disks;
     private final ImageResource images;
     private final ServerResource servers;
@@ -56,6 +57,7 @@ public final class HttpApi extends AllDirectives {
         var vms = new VmResource(admin, limits, Caller.ROOT);
         guests = new GuestResource(admin, limits.patience(), vms::present);
         backups = new BackupResource(admin, limits.patience(), Clock.systemUTC(), vms::present);
+        backupPlans = new BackupPlanResource(admin, limits.patience(), Clock.systemUTC(), vms::present);
         disks = new DiskResource(admin, limits.patience());
         images = new ImageResource(admin, limits.patience());
         servers = new ServerResource(admin, limits.patience());
@@ -154,6 +156,7 @@ public final class HttpApi extends AllDirectives {
                                                                                         vm, drive,
                                                                                         r)))))),
                 path("backup", () -> post(() -> answer(request -> backups.begin(vm, request)))),
+                path(segment("backup").slash("plan"), () -> concat(put(() -> answer(r -> backupPlans.plan(vm, r))), delete(() -> answer(r -> backupPlans.end(vm, r))))),
                 path("failovers", () -> get(() -> answer(r -> vms(r).failovers(vm, r)))));
     }
 
@@ -239,6 +242,7 @@ public final class HttpApi extends AllDirectives {
         return concat(
                 path("overview", () -> get(() -> answer(overview::show))),
                 path("concerns", () -> get(() -> answer(overview::concerns))),
+                path("backups", () -> get(() -> answer(backupPlans::list))),
                 path("changes", () -> get(() -> extractRequest(changes::stream))),
                 path(
                         "session",
@@ -392,7 +396,7 @@ public final class HttpApi extends AllDirectives {
                         problem(
                                 Code.UNKNOWN_PATH,
                                 "There is nothing at this path",
-                                "The paths are /api/v1/vms, /api/v1/disks, /api/v1/servers, /api/v1/overview, /api/v1/concerns, /api/v1/changes, /api/v1/drills, /api/v1/alerts/test, /api/v1/session, /api/v1/users, /api/v1/tokens, /api/v1/disarm, /api/v1/arm, /api/v1/events, /api/v1/metrics, /api/v1/health/live, /api/v1/health/ready, /api/v1/cluster/version, /api/v1/cluster/encryption and /api/v1/openapi.yaml, which describes them. The page for people is at /."))
+                                "The paths are /api/v1/vms, /api/v1/disks, /api/v1/backups, /api/v1/servers, /api/v1/overview, /api/v1/concerns, /api/v1/changes, /api/v1/drills, /api/v1/alerts/test, /api/v1/session, /api/v1/users, /api/v1/tokens, /api/v1/disarm, /api/v1/arm, /api/v1/events, /api/v1/metrics, /api/v1/health/live, /api/v1/health/ready, /api/v1/cluster/version, /api/v1/cluster/encryption and /api/v1/openapi.yaml, which describes them. The page for people is at /."))
                 .handleAll(
                         MethodRejection.class,
                         all -> methods(all.stream().map(MethodRejection::supported).toList()))

@@ -9,6 +9,7 @@ import dev.belay.decision.overview.Seen;
 import dev.belay.decision.overview.SeenNode;
 import dev.belay.decision.overview.SeenNode.Standing;
 import dev.belay.decision.server.ServerState;
+import java.time.Instant;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Locale;
@@ -42,7 +43,11 @@ public final class SeenCluster {
                                                 ? admin.drillPlan()
                                                 : DrillPlan.NEW))
                         .toList(),
-                admin.isCurrent());
+                admin.isCurrent(),
+                admin.backupPlans().all().stream()
+                        .filter(plan ->
+                                caller.mayAskFor(plan.vm()) && plan.needsSomebody(Instant.now()))
+                        .toList());
     }
 
     private static ClusterView seen(ClusterView view, Caller caller) {

@@ -4,6 +4,7 @@ import dev.belay.admin.Admin;
 import dev.belay.admin.Delivery;
 import dev.belay.admin.Versions;
 import dev.belay.calm.AccessEntity;
+import dev.belay.calm.BackupPlanEntity;
 import dev.belay.calm.ClusterEntity;
 import dev.belay.calm.DrillPlanEntity;
 import dev.belay.calm.ImageEntity;
@@ -22,6 +23,8 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Asked;
+import dev.belay.decision.cluster.BackupPlanInput;
+import dev.belay.decision.cluster.BackupPlans;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterLife;
 import dev.belay.decision.cluster.ClusterState;
@@ -773,6 +776,29 @@ final class ClusterAdmin implements Admin {
                                 ? new Outcome.Refused<>(
                                         reason, "On %s: %s".formatted(copy.server(), why))
                                 : opened);
+    }
+
+    @Override
+    public CompletionStage<Outcome<BackupPlans>> request(
+            BackupPlanInput request, Optional<Asked> by) {
+        return versions.refusal(DailyBackups.SINCE)
+                .<CompletionStage<Outcome<BackupPlans>>>map(why ->
+                        CompletableFuture.completedFuture(
+                                new Outcome.Refused<>(Reason.CONFLICT, why)))
+                .orElseGet(() ->
+                        ClusterSharding.get(system)
+                                .entityRefFor(ClusterEntity.KEY, BackupPlanEntity.ID)
+                                .<Reply<BackupPlans>>ask(
+                                        replyTo ->
+                                                new BackupPlanEntity.BackupWord(
+                                                        request, by, replyTo),
+                                        REQUEST_TIMEOUT)
+                                .thenApply(reply -> outcome(reply, state -> state)));
+    }
+
+    @Override
+    public BackupPlans backupPlans() {
+        return model.backups();
     }
 
     private Outcome<GuestStreams> opened(ServerDesk.GuestOpened answer) {

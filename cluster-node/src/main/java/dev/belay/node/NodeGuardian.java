@@ -1,6 +1,7 @@
 package dev.belay.node;
 
 import dev.belay.calm.AccessEntity;
+import dev.belay.calm.BackupPlanEntity;
 import dev.belay.calm.ClusterEntity;
 import dev.belay.calm.DrillPlanEntity;
 import dev.belay.calm.EncryptionEntity;
@@ -170,6 +171,8 @@ final class NodeGuardian {
                                                     ImageEntity.create(entity.getEntityId());
                                             case DrillPlanEntity.ID ->
                                                     DrillPlanEntity.create(entity.getEntityId());
+                                            case BackupPlanEntity.ID ->
+                                                    BackupPlanEntity.create(entity.getEntityId());
                                             case String id ->
                                                     ClusterEntity.create(id, disarm::left);
                                         })

@@ -1,6 +1,5 @@
 package dev.belay.node;
 
-import dev.belay.http.Fingerprint;
 import dev.belay.clock.BootClock;
 import dev.belay.clock.PauseWatch;
 import dev.belay.cluster.Build;
@@ -21,6 +20,7 @@ import dev.belay.cluster.TimeOfOthers;
 import dev.belay.cluster.VmsHere;
 import dev.belay.decision.server.ServerState;
 import dev.belay.http.Endpoint;
+import dev.belay.http.Fingerprint;
 import dev.belay.http.HttpServer;
 import dev.belay.http.JoinPort;
 import dev.belay.http.Limits;
@@ -523,6 +523,9 @@ public final class RunningNode {
                     monthly.close();
                     drills.close();
                 });
+        var backups = new DailyBackups(admin, journal::isLeader, system, Clock.systemUTC());
+        backups.start();
+        system.getWhenTerminated().whenComplete((_, _) -> backups.close());
         var named = OuterEndpoint.named(settings);
         var endpoint =
                 settings.roster()

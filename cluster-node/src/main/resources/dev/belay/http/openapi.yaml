@@ -317,6 +317,56 @@ paths:
         '409': {$ref: '#/components/responses/Conflict'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/backup/plan:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    put:
+      tags: [VMs]
+      operationId: planBackups
+      x-role: operator
+      summary: Let Belay save it each day
+      description: >-
+        The first backup begins at once, also after each change of the plan. One that fails, or is not whole 12 hours
+        after its time, is a concern. The plan belongs to the name, and stays when the VM is deleted.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/DailyBackup'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/DailyBackup'}}
+      responses:
+        '200': {description: All plans, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupPlan'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    delete:
+      tags: [VMs]
+      operationId: endBackups
+      x-role: operator
+      summary: 'Make no more daily backups of it; those that there are stay'
+      responses:
+        '200': {description: All plans, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupPlan'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /backups:
+    get:
+      tags: [VMs]
+      operationId: listBackupPlans
+      x-role: viewer
+      summary: 'Which VMs Belay saves each day, and how that went last'
+      responses:
+        '200': {description: All plans, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupPlan'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
   /vms/{name}/console/stream:
     parameters: [{$ref: '#/components/parameters/vm'}]
     get:
@@ -1187,6 +1237,36 @@ components:
         error: {type: string, description: 'why there is no image; nothing of it is left'}
         server: {type: string, description: the one that has it}
         name: {type: string}
+    DailyBackup:
+      type: object
+      required: [to]
+      properties:
+        to: {type: string, description: 'a folder that is there on the VM''s servers; each backup is a new folder in it'}
+        keep: {type: integer, format: int32, minimum: 1, maximum: 10000, description: 'so many backups of the VM stay there; left out: all'}
+        at: {type: string, default: '03:00', description: the time of day}
+        zone: {type: string, default: UTC, description: 'where it is that time, like Europe/Berlin'}
+    BackupPlan:
+      type: object
+      description: 'to, keep, at and zone are those of DailyBackup'
+      required: [vm, to, keep, at, zone, next, saved, failed]
+      properties:
+        vm: {$ref: '#/components/schemas/VmName'}
+        to: {type: string}
+        keep: {type: integer, format: int32, nullable: true}
+        at: {type: string}
+        zone: {type: string}
+        next: {type: string, format: date-time, description: 'when Belay tries next; in the past while that backup is made, or waits'}
+        saved: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'the newest whole backup of this plan; null: there is none yet'}
+        failed: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'the last try, if it failed'}
+    BackupTry:
+      type: object
+      nullable: true
+      required: [began, ended, folder, remark]
+      properties:
+        began: {type: string, format: date-time}
+        ended: {type: string, format: date-time}
+        folder: {type: string, nullable: true, description: 'has the backup; null: it failed'}
+        remark: {type: string, description: 'for people: why it failed; or which server made it, and what it lacks'}
     BackupStep:
       type: object
       required: [done]
@@ -1532,7 +1612,7 @@ components:
       required: [id, kind, urgency, since, title, why, todo, down, unprotected]
       properties:
         id: {type: string, description: the same for as long as it lasts}
-        kind: {type: string, enum: [VOTES, DISARMED, SERVER, WITNESS, COMPONENT, NETWORK, CLOCK, FENCE_AGENT, ACCESS, DRILL, VM]}
+        kind: {type: string, enum: [VOTES, DISARMED, SERVER, WITNESS, COMPONENT, NETWORK, CLOCK, FENCE_AGENT, ACCESS, DRILL, BACKUP, VM]}
         urgency: {type: string, enum: [NOW, SOON, NONE], description: 'NOW: VMs are down until somebody does something. SOON: before the next failure. NONE: it mends itself, or somebody wants it so'}
         since: {type: string, format: date-time, nullable: true, description: null when that is not known}
         title: {type: string}

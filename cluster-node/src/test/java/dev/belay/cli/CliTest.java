@@ -188,6 +188,25 @@ class CliTest {
     }
 
     @Test
+    void dailyBackupsArePlannedShownAndEnded() {
+        assertThat(belay("vm backup web --to /backup --every day")).isEqualTo(1);
+        belay("vm create -f " + spec);
+        assertThat(belay("vm backup web --every day")).isEqualTo(2);
+        assertThat(belay("vm backup web --to /backup --every week")).isEqualTo(2);
+        assertThat(belay("vm backup web --to /backup --at 04:00")).isEqualTo(2);
+        assertThat(belay("vm backup web --to backup --every day --at 24:00")).isEqualTo(1);
+        assertThat(err()).contains("absolute path", "a time of day like 03:00");
+        assertThat(belay("vm backup web --to /backup --every day --keep 7")).isZero();
+        assertThat(out()).startsWith("Belay saves web in /backup each day at 03:00 (");
+        assertThat(belay("vm backups")).isZero();
+        assertThat(out()).containsPattern("web +/backup +7 +03:00");
+        assertThat(belay("vm backup wep --every never")).isEqualTo(1);
+        assertThat(belay("vm backup web --every never")).isZero();
+        assertThat(belay("vm backups")).isZero();
+        assertThat(out()).startsWith("Belay makes no backups by itself.");
+    }
+
+    @Test
     void aVmIsStoppedStartedAndDeleted() {
         belay("vm create -f " + spec);
         assertThat(belay("vm stop web --kill --wait")).isZero();

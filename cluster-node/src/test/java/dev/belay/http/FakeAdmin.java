@@ -22,6 +22,10 @@ import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.AccessLife;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Asked;
+import dev.belay.decision.cluster.BackupPlanEvent;
+import dev.belay.decision.cluster.BackupPlanInput;
+import dev.belay.decision.cluster.BackupPlanLife;
+import dev.belay.decision.cluster.BackupPlans;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterLife;
 import dev.belay.decision.cluster.ClusterState;
@@ -462,7 +466,7 @@ public final class FakeAdmin implements Admin {
     }
 
     /** What every guest sends and shows; empty: none can be reached. */
-    volatile Optional<String> says = Optional.empty();
+    public volatile Optional<String> says = Optional.empty();
 
     /** What people typed. */
     final List<String> typed = new CopyOnWriteArrayList<>();
@@ -559,7 +563,33 @@ public final class FakeAdmin implements Admin {
     }
 
     /** Where the last backup went. */
-    volatile Optional<BackupOrder> backup = Optional.empty();
+    public volatile Optional<BackupOrder> backup = Optional.empty();
+
+    private volatile BackupPlans backupPlans = BackupPlans.NEW;
+
+    /** While this is present the node has read no further, whatever the journal stores. */
+    public volatile Optional<BackupPlans> backupPlansRead = Optional.empty();
+
+    @Override
+    public synchronized CompletionStage<Outcome<BackupPlans>> request(
+            BackupPlanInput request, Optional<Asked> by) {
+        return CompletableFuture.completedFuture(
+                switch (BackupPlanLife.decide(backupPlans, START, request)) {
+                    case Accepted<BackupPlanEvent, Void>(var events, _) -> {
+                        events.forEach(
+                                event -> backupPlans = BackupPlanLife.apply(backupPlans, event));
+                        yield new Outcome.Done<>(backupPlans);
+                    }
+                    case Ignored<BackupPlanEvent, Void> _ -> new Outcome.Done<>(backupPlans);
+                    case Rejected<BackupPlanEvent, Void>(var reason, var why) ->
+                            new Outcome.Refused<>(reason, why);
+                });
+    }
+
+    @Override
+    public BackupPlans backupPlans() {
+        return backupPlansRead.orElse(backupPlans);
+    }
 
     @Override
     public CompletionStage<Outcome<GuestStreams>> backUp(VmState.Present vm, BackupOrder order) {

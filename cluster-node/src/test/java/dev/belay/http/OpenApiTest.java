@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import dev.belay.admin.Admin.Readiness;
 import dev.belay.decision.CopyStage;
+import dev.belay.decision.cluster.BackupPlan;
 import dev.belay.decision.cluster.DrillPlan;
 import dev.belay.decision.overview.Concern;
 import dev.belay.decision.overview.Condition;
@@ -129,6 +130,8 @@ class OpenApiTest {
                 Arguments.of("Disk", DiskSpec.class),
                 Arguments.of("DiskFiles", DiskResource.Listed.class),
                 Arguments.of("DiskFile", DiskFileView.class),
+                Arguments.of("BackupPlan", BackupPlanResource.BackupPlanView.class),
+                Arguments.of("BackupTry", BackupPlan.BackupTry.class),
                 Arguments.of("Image", ImageResource.ImageView.class),
                 Arguments.of("LackingServer", ImageResource.LackingServer.class),
                 Arguments.of("Nic", NicSpec.class),

@@ -38,6 +38,7 @@ public record Concern(
         FENCE_AGENT,
         ACCESS,
         DRILL,
+        BACKUP,
         VM
     }
 

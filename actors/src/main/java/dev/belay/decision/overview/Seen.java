@@ -1,5 +1,6 @@
 package dev.belay.decision.overview;
 
+import dev.belay.decision.cluster.BackupPlan;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.VmName;
@@ -12,11 +13,18 @@ import java.util.Map;
  *
  * @param view as people need it: with votes and shortages
  * @param isCurrent whether the node follows the others; otherwise this is what it last knew
+ * @param badBackups the plans whose last backup failed, or is missed
  */
-public record Seen(ClusterView view, List<Present> vms, List<SeenNode> nodes, boolean isCurrent) {
+public record Seen(
+        ClusterView view,
+        List<Present> vms,
+        List<SeenNode> nodes,
+        boolean isCurrent,
+        List<BackupPlan> badBackups) {
     public Seen {
         vms = List.copyOf(vms);
         nodes = List.copyOf(nodes);
+        badBackups = List.copyOf(badBackups);
     }
 
     /** How each VM is. */

@@ -104,7 +104,8 @@ final class Sights {
                         .with(new Votes(servers, fenced)),
                 vms,
                 servers.stream().map(this::node).toList(),
-                true);
+                true,
+                List.of());
     }
 
     SeenNode node(ServerName name) {

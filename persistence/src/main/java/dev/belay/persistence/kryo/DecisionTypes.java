@@ -17,6 +17,10 @@ import dev.belay.decision.access.Allowance;
 import dev.belay.decision.access.Asked;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.Secret;
+import dev.belay.decision.cluster.BackupPlan;
+import dev.belay.decision.cluster.BackupPlanEvent;
+import dev.belay.decision.cluster.BackupPlanInput;
+import dev.belay.decision.cluster.BackupPlans;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterState;
@@ -158,6 +162,28 @@ public final class DecisionTypes implements KryoTypes {
         encryptionTypes(registry);
         imageTypes(registry);
         drillTypes(registry);
+        backupTypes(registry);
+    }
+
+    private static void backupTypes(Registry registry) {
+        registry.part(480, BackupPlan.class);
+        registry.part(481, BackupPlan.Daily.class);
+        registry.part(482, BackupPlan.BackupTry.class);
+        registry.persisted(483, "cluster.BackupsPlanned/1", BackupPlanEvent.BackupsPlanned.class);
+        registry.persisted(484, "cluster.BackupTried/1", BackupPlanEvent.BackupTried.class);
+        registry.persisted(485, "cluster.state.BackupPlans/1", BackupPlans.class);
+        registry.part(486, BackupPlanInput.PlanBackups.class);
+        registry.part(487, BackupPlanInput.TellBackup.class);
+        registry.since(
+                2,
+                BackupPlan.class,
+                BackupPlan.Daily.class,
+                BackupPlan.BackupTry.class,
+                BackupPlanEvent.BackupsPlanned.class,
+                BackupPlanEvent.BackupTried.class,
+                BackupPlans.class,
+                BackupPlanInput.PlanBackups.class,
+                BackupPlanInput.TellBackup.class);
     }
 
     private static void imageTypes(Registry registry) {

@@ -1,6 +1,7 @@
 package dev.belay.persistence.kryo;
 
 import dev.belay.calm.AccessEntity;
+import dev.belay.calm.BackupPlanEntity;
 import dev.belay.calm.ClusterEntity;
 import dev.belay.calm.DrillPlanEntity;
 import dev.belay.calm.EncryptionEntity;
@@ -50,8 +51,10 @@ public final class MessageTypes implements KryoTypes {
         registry.message(539, "cluster.Say", EncryptionEntity.Say.class);
         registry.message(600, "cluster.ImageWish", ImageEntity.ImageWish.class);
         registry.message(574, "drill.Say", DrillPlanEntity.Say.class);
+        registry.message(610, "cluster.BackupWord", BackupPlanEntity.BackupWord.class);
         registry.since(
                 2,
+                BackupPlanEntity.BackupWord.class,
                 DrillPlanEntity.Say.class,
                 ImageEntity.ImageWish.class,
                 EncryptionEntity.Say.class,

@@ -16,6 +16,9 @@ import dev.belay.decision.access.Allowance;
 import dev.belay.decision.access.Asked;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.Secret;
+import dev.belay.decision.cluster.BackupPlan;
+import dev.belay.decision.cluster.BackupPlanEvent;
+import dev.belay.decision.cluster.BackupPlans;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.Disarming;
@@ -254,6 +257,7 @@ class StoredTypesTest {
         samples.putAll(encryptionSamples());
         samples.putAll(imageSamples());
         samples.putAll(drillSamples());
+        samples.putAll(backupSamples());
         samples.putAll(vmEventSamples());
         samples.putAll(pairEventSamples());
         samples.putAll(vmStateSamples());
@@ -429,6 +433,30 @@ class StoredTypesTest {
                 new ImageEvent.ImageRemoved(AT, "debian-13"),
                 "cluster.state.Images/1",
                 new Images(3, List.of(image)));
+    }
+
+    private static Map<String, Object> backupSamples() {
+        var vm = new VmName("web");
+        var daily = new BackupPlan.Daily("/backup", 7, 3, 30, "Europe/Berlin");
+        var saved =
+                new BackupPlan.BackupTry(
+                        AT, AT.plusSeconds(60), Optional.of("/backup/web-20261101-120000"), "");
+        var failed = new BackupPlan.BackupTry(AT, AT.plusSeconds(1), Optional.empty(), "No room");
+        return Map.of(
+                "cluster.BackupsPlanned/1",
+                new BackupPlanEvent.BackupsPlanned(AT, vm, Optional.of(daily)),
+                "cluster.BackupTried/1",
+                new BackupPlanEvent.BackupTried(AT, vm, saved),
+                "cluster.state.BackupPlans/1",
+                new BackupPlans(
+                        List.of(
+                                new BackupPlan(
+                                        vm,
+                                        daily,
+                                        AT,
+                                        Optional.of(saved),
+                                        Optional.of(failed),
+                                        2))));
     }
 
     private static Map<String, Object> drillSamples() {

@@ -1,0 +1,23 @@
+package dev.belay.decision.cluster;
+
+import dev.belay.decision.cluster.BackupPlan.BackupTry;
+import dev.belay.decision.cluster.BackupPlan.Daily;
+import dev.belay.model.VmName;
+import java.time.Instant;
+import java.util.Optional;
+
+/** What happened to daily backups, as stored for ever. */
+public sealed interface BackupPlanEvent {
+    Instant at();
+
+    /**
+     * Somebody wants backups of a VM.
+     *
+     * @param daily empty: no longer
+     */
+    record BackupsPlanned(Instant at, VmName vm, Optional<Daily> daily)
+            implements BackupPlanEvent {}
+
+    /** A planned backup is whole, or has failed. */
+    record BackupTried(Instant at, VmName vm, BackupTry tried) implements BackupPlanEvent {}
+}

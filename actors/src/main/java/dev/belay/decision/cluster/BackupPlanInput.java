@@ -1,0 +1,27 @@
+package dev.belay.decision.cluster;
+
+import dev.belay.decision.cluster.BackupPlan.BackupTry;
+import dev.belay.decision.cluster.BackupPlan.Daily;
+import dev.belay.model.VmName;
+import java.time.Instant;
+import java.util.Optional;
+
+/** What is said about daily backups. */
+public sealed interface BackupPlanInput {
+    /** An operator wants them so; empty: no longer. */
+    record PlanBackups(VmName vm, Optional<Daily> daily) implements BackupPlanInput {}
+
+    /**
+     * The node that made a backup tells what came of it.
+     *
+     * @param planned the {@link BackupPlan#since} of the plan that it followed
+     */
+    record TellBackup(VmName vm, Instant planned, BackupTry tried) implements BackupPlanInput {
+        /** Whether the plans lack this news, and still have the plan that it is about. */
+        public boolean isNewTo(BackupPlans plans) {
+            return plans.of(vm)
+                    .filter(plan -> plan.since().equals(planned) && !plan.knows(tried))
+                    .isPresent();
+        }
+    }
+}

@@ -1,0 +1,62 @@
+package dev.belay.decision.cluster;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.cluster.BackupPlanEvent.BackupTried;
+import dev.belay.decision.cluster.BackupPlanEvent.BackupsPlanned;
+import dev.belay.decision.cluster.BackupPlanInput.PlanBackups;
+import dev.belay.decision.cluster.BackupPlanInput.TellBackup;
+import java.time.Instant;
+import java.util.List;
+
+/**
+ * Keeps the plans of daily backups, and what came of them. Only a backup's end is stored: if the
+ * node that makes it dies, it is still due, and the next node begins it anew.
+ */
+public final class BackupPlanLife {
+    /** All plans go from node to node in one message. */
+    static final int MOST = 200;
+
+    private BackupPlanLife() {}
+
+    public static Decision<BackupPlanEvent, Void> decide(
+            BackupPlans state, Instant at, BackupPlanInput input) {
+        return switch (input) {
+            case PlanBackups(var vm, var daily)
+                    when daily.equals(state.of(vm).map(BackupPlan::daily)) ->
+                    new Ignored<>("they are planned so");
+            case PlanBackups(_, var daily) when daily.filter(time -> !time.exists()).isPresent() ->
+                    new Rejected<>(
+                            Reason.UNSUPPORTED,
+                            "There is no such time of day, or no time zone '%s'. Time zones are those like Europe/Berlin, and UTC"
+                                    .formatted(daily.get().zone()));
+            case PlanBackups(var vm, _) when state.of(vm).isEmpty() && state.all().size() >= MOST ->
+                    new Rejected<>(
+                            Reason.CONFLICT,
+                            "Belay saves %d VMs by itself at most. End the backups of another one first"
+                                    .formatted(MOST));
+            case PlanBackups(var vm, var daily) -> accepted(new BackupsPlanned(at, vm, daily));
+            case TellBackup told ->
+                    told.isNewTo(state)
+                            ? accepted(new BackupTried(at, told.vm(), told.tried()))
+                            : new Ignored<>("it is known, or its plan is no more");
+        };
+    }
+
+    private static Decision<BackupPlanEvent, Void> accepted(BackupPlanEvent event) {
+        return new Accepted<>(List.of(event), List.of());
+    }
+
+    /** Exhaustive over events and free of rules. */
+    public static BackupPlans apply(BackupPlans state, BackupPlanEvent event) {
+        return switch (event) {
+            case BackupsPlanned(var at, var vm, var daily) ->
+                    state.with(vm, daily.map(wish -> BackupPlan.of(vm, wish, at)));
+            case BackupTried(_, var vm, var tried) ->
+                    state.with(vm, state.of(vm).map(plan -> plan.after(tried)));
+        };
+    }
+}

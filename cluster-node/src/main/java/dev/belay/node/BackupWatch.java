@@ -1,0 +1,141 @@
+package dev.belay.node;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.admin.Admin.Outcome;
+import dev.belay.decision.cluster.BackupPlan.BackupTry;
+import dev.belay.qemu.host.StoredJson;
+import dev.belay.server.GuestStreams;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.stream.javadsl.Framing;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.apache.pekko.stream.javadsl.SinkQueueWithCancel;
+import org.apache.pekko.util.ByteString;
+
+/** Listens to one backup until its end, as the command does for a person. Blocks. */
+final class BackupWatch {
+    /** A target that hangs would hold up the backups of all other VMs. */
+    static final Duration STANDS_STILL = Duration.ofHours(1);
+
+    private static final Duration LOOK = Duration.ofSeconds(1);
+    private static final int LONGEST_LINE = 64 * 1024;
+
+    /** The journal keeps a remark for ever. */
+    private static final int LONGEST_REMARK = 400;
+
+    private final ActorSystem<?> system;
+    private final Clock clock;
+    private final Instant began;
+    private final BooleanSupplier isWanted;
+
+    private String warning = "";
+    private int percent = -1;
+    private Instant advanced;
+
+    /**
+     * @param isWanted is asked each second; once it says no, the backup is broken off
+     */
+    BackupWatch(ActorSystem<?> system, Clock clock, Instant began, BooleanSupplier isWanted) {
+        this.system = system;
+        this.clock = clock;
+        this.began = began;
+        this.isWanted = isWanted;
+        this.advanced = began;
+    }
+
+    /**
+     * Tells what came of the backup; empty: it was not wanted any more.
+     *
+     * @param begins fails by itself if nobody answers
+     */
+    Optional<BackupTry> follow(CompletionStage<Outcome<GuestStreams>> begins)
+            throws InterruptedException {
+        try {
+            return switch (begins.toCompletableFuture().get()) {
+                case Outcome.Refused<GuestStreams>(_, var why) -> failed(why);
+                case Outcome.Done<GuestStreams>(var news) -> listen(news);
+            };
+        } catch (ExecutionException | JsonProcessingException e) {
+            return failed("The server that made it does not answer any more");
+        }
+    }
+
+    private Optional<BackupTry> listen(GuestStreams news)
+            throws InterruptedException, ExecutionException, JsonProcessingException {
+        var lines =
+                news.listening()
+                        .via(Framing.delimiter(ByteString.fromString("\n"), LONGEST_LINE))
+                        .runWith(Sink.queue(), system);
+        try {
+            return read(lines);
+        } finally {
+            lines.cancel();
+        }
+    }
+
+    private Optional<BackupTry> read(SinkQueueWithCancel<ByteString> lines)
+            throws InterruptedException, ExecutionException, JsonProcessingException {
+        var next = lines.pull().toCompletableFuture();
+        while (isWanted.getAsBoolean()) {
+            try {
+                var line = next.get(LOOK.toMillis(), TimeUnit.MILLISECONDS);
+                var end =
+                        line.isEmpty()
+                                ? failed("The server that made it is gone")
+                                : heard(StoredJson.MAPPER.readTree(line.get().utf8String()));
+                if (end.isPresent()) {
+                    return end;
+                }
+                next = lines.pull().toCompletableFuture();
+            } catch (TimeoutException _) {
+                if (clock.instant().isAfter(advanced.plus(STANDS_STILL))) {
+                    return failed(
+                            "It got no further for an hour: see whether its folder can be written");
+                }
+            }
+        }
+        return Optional.empty();
+    }
+
+    /** Empty: the backup goes on. */
+    private Optional<BackupTry> heard(JsonNode line) {
+        if (line.has("error")) {
+            return failed(line.path("error").asText());
+        }
+        warning = line.path("warning").asText(warning);
+        if (line.path("percent").asInt(-1) > percent) {
+            percent = line.path("percent").asInt();
+            advanced = clock.instant();
+        }
+        return line.path("done").asBoolean()
+                ? ended(
+                        Optional.of(line.path("folder").asText()),
+                        "On %s%s"
+                                .formatted(
+                                        line.path("server").asText(),
+                                        warning.isEmpty() ? "" : ": " + warning))
+                : Optional.empty();
+    }
+
+    private Optional<BackupTry> failed(String why) {
+        return ended(Optional.empty(), why);
+    }
+
+    private Optional<BackupTry> ended(Optional<String> folder, String remark) {
+        return Optional.of(
+                new BackupTry(
+                        began,
+                        clock.instant(),
+                        folder,
+                        remark.substring(0, Math.min(remark.length(), LONGEST_REMARK))));
+    }
+}
