@@ -1,6 +1,8 @@
 package dev.belay.cli;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.cli.ApiClient.Answer;
 import dev.belay.cli.ApiClient.Content;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -45,26 +47,57 @@ final class VmRestoreCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        return vm.target.run(session ->
-                VmCommand.tell(
-                        session,
-                        session.client()
-                                .post(
-                                        noStart ? "/vms?start=false" : "/vms",
-                                        new Content(
-                                                "application/json",
-                                                ApiClient.MAPPER.writeValueAsBytes(
-                                                        specification())))));
+        return vm.target.run(session -> VmCommand.tell(session, create(session)));
+    }
+
+    private Answer create(Session session) throws IOException, InterruptedException {
+        var body =
+                new Content(
+                        "application/json", ApiClient.MAPPER.writeValueAsBytes(specification()));
+        try {
+            return session.client().post(noStart ? "/vms?start=false" : "/vms", body);
+        } catch (CliException e) {
+            var why = String.valueOf(e.getMessage());
+            // Belay itself wrote that file, and each version reads what older ones wrote.
+            if (why.contains("unknown field") || why.contains("expected one of")) {
+                throw new CliException(
+                        "The backup has what this cluster does not know, as one of a newer Belay may: "
+                                + why,
+                        "Update Belay. Or take that out of %s, if the VM can do without it."
+                                .formatted(file()));
+            }
+            throw e;
+        }
+    }
+
+    private Path file() {
+        return folder.resolve("vm.json");
+    }
+
+    private ObjectNode read() throws IOException {
+        if (!Files.isReadable(file())) {
+            throw new CliException(
+                    "There is no backup in %s: %s cannot be read.".formatted(folder, file()),
+                    "Name a folder that belay vm backup made, on a machine that has it.");
+        }
+        try {
+            if (ApiClient.MAPPER.readTree(file().toFile()) instanceof ObjectNode spec) {
+                return spec;
+            }
+            throw damaged();
+        } catch (JsonProcessingException _) {
+            throw damaged();
+        }
+    }
+
+    private CliException damaged() {
+        return new CliException(
+                "The backup is damaged: %s is no whole specification of a VM.".formatted(file()),
+                "Take another backup. Or create a VM whose disks have the files in that folder as their images.");
     }
 
     private ObjectNode specification() throws IOException {
-        var file = folder.resolve("vm.json");
-        if (!Files.isReadable(file)) {
-            throw new CliException(
-                    "There is no backup in %s: %s cannot be read.".formatted(folder, file),
-                    "Name a folder that belay vm backup made, on a machine that has it.");
-        }
-        var spec = (ObjectNode) ApiClient.MAPPER.readTree(file.toFile());
+        var spec = read();
         var here = folder.toAbsolutePath().normalize();
         for (var disk : spec.path("disks")) {
             // The folder may have been moved, or be mounted elsewhere.

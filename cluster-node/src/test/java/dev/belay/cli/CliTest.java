@@ -174,6 +174,24 @@ class CliTest {
     }
 
     @Test
+    void aBackupThatIsCutOffOrOfANewerVersionIsRefusedWithTheRemedy() throws IOException {
+        var file = folder.resolve("vm.json");
+        var whole = TestNode.spec("web");
+        for (var damaged : List.of("", whole.substring(0, 30))) {
+            Files.writeString(file, damaged);
+            assertThat(belay("vm restore " + folder)).isEqualTo(1);
+            assertThat(err()).contains("The backup is damaged");
+        }
+        for (var newer : List.of("{\"tpm\": true,", "{\"firmware\": \"coreboot\",")) {
+            Files.writeString(file, newer + whole.substring(1));
+            assertThat(belay("vm restore " + folder)).isEqualTo(1);
+            assertThat(err()).contains("a newer Belay", "Update Belay");
+        }
+        Files.writeString(file, whole);
+        assertThat(belay("vm restore " + folder)).isZero();
+    }
+
+    @Test
     void monthlyDrillsArePlannedAndEnded() {
         assertThat(belay("drill")).isZero();
         assertThat(out()).startsWith("Belay begins no drills by itself.");
