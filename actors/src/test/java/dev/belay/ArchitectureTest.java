@@ -169,7 +169,7 @@ class ArchitectureTest {
                                                 || type.isAssignableTo(EncryptionEvent.class)
                                                 || type.isAssignableTo(ImageEvent.class)
                                                 || type.isAssignableTo(BackupPlanEvent.class)
-|| type.isAssignableTo(DrillPlanEvent.class));
+                                                || type.isAssignableTo(DrillPlanEvent.class));
                             }
                         })
                 .should()

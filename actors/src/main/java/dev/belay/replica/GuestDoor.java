@@ -12,7 +12,9 @@ public enum GuestDoor {
      * Its file systems. They hold back what is written from when this is open until it is closed, a
      * few seconds at most, and are whole on the disks. Nothing comes, and nothing can be sent.
      */
-    FILES("guest agent");
+    FILES("guest agent"),
+    /** The addresses that it has now, as a list in JSON. Nothing can be sent. */
+    ADDRESSES("guest agent");
 
     private final String word;
 

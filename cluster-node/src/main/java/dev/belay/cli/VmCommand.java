@@ -36,6 +36,7 @@ import picocli.CommandLine.TypeConversionException;
             VmBackupCommand.class,
             VmBackupsCommand.class,
             VmRestoreCommand.class,
+            VmAddressesCommand.class,
             VmScreenCommand.class,
             VmScreenshotCommand.class,
             VmTerminalCommand.class

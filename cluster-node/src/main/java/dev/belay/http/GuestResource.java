@@ -11,6 +11,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.http.javadsl.model.AttributeKeys;
+import org.apache.pekko.http.javadsl.model.ContentTypes;
 import org.apache.pekko.http.javadsl.model.HttpEntities;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -61,6 +62,16 @@ final class GuestResource {
                                         HttpEntities.createChunked(
                                                 MediaTypes.IMAGE_PNG.toContentType(),
                                                 guest.listening())));
+    }
+
+    CompletionStage<HttpResponse> addresses(String vm, HttpRequest request) {
+        Query.of(request);
+        return open(vm, GuestDoor.ADDRESSES)
+                .thenApply(guest ->
+                        HttpResponse.create()
+                                .withEntity(
+                                        HttpEntities.createChunked(
+                                                ContentTypes.APPLICATION_JSON, guest.listening())));
     }
 
     private CompletionStage<HttpResponse> talk(String vm, GuestDoor door, HttpRequest request) {

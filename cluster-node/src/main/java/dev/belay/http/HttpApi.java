@@ -57,7 +57,8 @@ public final class HttpApi extends AllDirectives {
         var vms = new VmResource(admin, limits, Caller.ROOT);
         guests = new GuestResource(admin, limits.patience(), vms::present);
         backups = new BackupResource(admin, limits.patience(), Clock.systemUTC(), vms::present);
-        backupPlans = new BackupPlanResource(admin, limits.patience(), Clock.systemUTC(), vms::present);
+        backupPlans =
+                new BackupPlanResource(admin, limits.patience(), Clock.systemUTC(), vms::present);
         disks = new DiskResource(admin, limits.patience());
         images = new ImageResource(admin, limits.patience());
         servers = new ServerResource(admin, limits.patience());
@@ -156,7 +157,12 @@ public final class HttpApi extends AllDirectives {
                                                                                         vm, drive,
                                                                                         r)))))),
                 path("backup", () -> post(() -> answer(request -> backups.begin(vm, request)))),
-                path(segment("backup").slash("plan"), () -> concat(put(() -> answer(r -> backupPlans.plan(vm, r))), delete(() -> answer(r -> backupPlans.end(vm, r))))),
+                path(
+                        segment("backup").slash("plan"),
+                        () ->
+                                concat(
+                                        put(() -> answer(r -> backupPlans.plan(vm, r))),
+                                        delete(() -> answer(r -> backupPlans.end(vm, r))))),
                 path("failovers", () -> get(() -> answer(r -> vms(r).failovers(vm, r)))));
     }
 
@@ -178,6 +184,7 @@ public final class HttpApi extends AllDirectives {
                                                         get(() ->
                                                                 answer(r ->
                                                                         guests.console(vm, r)))))),
+                path("addresses", () -> get(() -> answer(r -> guests.addresses(vm, r)))),
                 path("screen", () -> get(() -> answer(r -> guests.screen(vm, r)))),
                 path("screenshot", () -> get(() -> answer(r -> guests.screenshot(vm, r)))));
     }

@@ -386,6 +386,21 @@ paths:
         '426': {$ref: '#/components/responses/NoWebSocket'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/addresses:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    get:
+      tags: [VMs]
+      operationId: showAddresses
+      x-role: operator
+      summary: Ask its guest agent which addresses its network cards have now
+      responses:
+        '200': {description: 'What the guest says, for each card', content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/CardAddresses'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
   /vms/{name}/screen:
     parameters: [{$ref: '#/components/parameters/vm'}]
     get:
@@ -1173,7 +1188,7 @@ components:
         latencyBudgetMillis: {type: integer, format: int32, minimum: 50, maximum: 10000, description: 'how long what it says may be held back at level system; left out: as its servers are configured'}
         onPowerOff: {type: string, description: 'what follows when its guest switches itself off: stop (when left out) or restart'}
         shutdownSeconds: {type: integer, format: int32, minimum: 1, maximum: 86400, description: 'how long a guest that is asked to switch itself off may take before it is killed; 600 when left out'}
-        guestAgent: {type: boolean, description: 'whether the guest gets the device for qemu-guest-agent, by which Belay keeps its clock right, and freezes its file systems for a backup; false when left out'}
+        guestAgent: {type: boolean, description: 'whether the guest gets the device for qemu-guest-agent, by which Belay keeps its clock right, freezes its file systems for a backup, and learns its addresses; false when left out'}
         screen: {type: boolean, description: 'whether the guest gets a graphics card, a keyboard and a mouse; true for a new VM when left out'}
         system: {type: string, description: 'linux (when left out) or windows, which wants another clock and another processor'}
         cdroms: {type: array, items: {$ref: '#/components/schemas/CdromWish'}}
@@ -1228,6 +1243,13 @@ components:
       required: [name]
       properties:
         name: {type: string}
+    CardAddresses:
+      type: object
+      required: [bridge, mac, addresses]
+      properties:
+        bridge: {type: string}
+        mac: {type: string}
+        addresses: {type: array, items: {type: string}}
     ImageStep:
       type: object
       required: [done]

@@ -63,7 +63,8 @@ class BackupPlanLifeTest {
         assertThat(isTurn(inBerlin("2027-03-27T02:30"))).isTrue();
         tried(inBerlin("2027-03-27T02:30"), true);
 
-        assertThat(web().next(inBerlin("2027-03-27T02:31"))).isEqualTo(inBerlin("2027-03-28T03:30"));
+        assertThat(web().next(inBerlin("2027-03-27T02:31")))
+                .isEqualTo(inBerlin("2027-03-28T03:30"));
     }
 
     @Test
@@ -110,8 +111,11 @@ class BackupPlanLifeTest {
     void newsThatComeTwiceOrOfAnEarlierPlanChangeNothing() {
         tried(PLANNED, false);
         assertThat(tried(PLANNED, false)).isInstanceOf(Ignored.class);
-        assertThat(say(PLANNED.plusSeconds(1), new PlanBackups(WEB, Optional.of(NIGHT)))).isInstanceOf(Ignored.class);
-        say(PLANNED.plusSeconds(1), new PlanBackups(WEB, Optional.of(new Daily("/other", 7, 3, 0, "UTC"))));
+        assertThat(say(PLANNED.plusSeconds(1), new PlanBackups(WEB, Optional.of(NIGHT))))
+                .isInstanceOf(Ignored.class);
+        say(
+                PLANNED.plusSeconds(1),
+                new PlanBackups(WEB, Optional.of(new Daily("/other", 7, 3, 0, "UTC"))));
 
         assertThat(tried(PLANNED, true)).isInstanceOf(Ignored.class);
         assertThat(isTurn(PLANNED.plusSeconds(1))).isTrue();
@@ -120,7 +124,8 @@ class BackupPlanLifeTest {
     @Test
     void aPlaceThatDoesNotExistAndOnePlanTooManyAreRefused() {
         var nowhere = new Daily("/backup", 7, 3, 0, "Europe/Atlantis");
-        assertThat(say(PLANNED, new PlanBackups(WEB, Optional.of(nowhere)))).isInstanceOf(Rejected.class);
+        assertThat(say(PLANNED, new PlanBackups(WEB, Optional.of(nowhere))))
+                .isInstanceOf(Rejected.class);
         for (int n = 1; n < BackupPlanLife.MOST; n++) {
             say(PLANNED, new PlanBackups(new VmName("vm" + n), Optional.of(NIGHT)));
         }

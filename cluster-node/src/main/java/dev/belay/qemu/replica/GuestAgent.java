@@ -35,17 +35,26 @@ final class GuestAgent implements AutoCloseable {
 
     private final SocketChannel channel;
     private final QmpLines lines;
+    private final Duration limit;
 
-    private GuestAgent(SocketChannel channel) {
+    private GuestAgent(SocketChannel channel, Duration limit) {
+        this.limit = limit;
         this.channel = channel;
         this.lines = new QmpLines(channel, LONGEST_LINE);
     }
 
     /** Fails when no agent answers. */
     static GuestAgent meet(Path socket) throws IOException {
+        return meet(socket, LIMIT);
+    }
+
+    /**
+     * @param limit of the whole talk
+     */
+    static GuestAgent meet(Path socket, Duration limit) throws IOException {
         var channel = SocketChannel.open(StandardProtocolFamily.UNIX);
-        var agent = new GuestAgent(channel);
-        CompletableFuture.delayedExecutor(LIMIT.toMillis(), TimeUnit.MILLISECONDS)
+        var agent = new GuestAgent(channel, limit);
+        CompletableFuture.delayedExecutor(limit.toMillis(), TimeUnit.MILLISECONDS)
                 .execute(agent::close);
         try {
             channel.connect(UnixDomainSocketAddress.of(socket));
@@ -107,6 +116,15 @@ final class GuestAgent implements AutoCloseable {
         return next().path("return").asText().equals("frozen");
     }
 
+    /** The guest's network cards, as the agent lists them. */
+    JsonNode cards() throws IOException {
+        var reply = order("guest-network-get-interfaces");
+        if (!reply.has("return")) {
+            throw refused(reply);
+        }
+        return reply.path("return");
+    }
+
     private JsonNode order(String command) throws IOException {
         send(command, JSON.createObjectNode());
         return next();
@@ -131,7 +149,7 @@ final class GuestAgent implements AutoCloseable {
                 return JSON.readTree(line);
             }
         } catch (AsynchronousCloseException e) {
-            throw new IOException("none answers within " + LIMIT.toSeconds() + " s", e);
+            throw new IOException("none answers within " + limit.toSeconds() + " s", e);
         }
         throw new IOException("it ended the talk");
     }

@@ -26,6 +26,7 @@ public final class GuestDoors {
             case SCREEN -> connect(door, files.screen());
             case CONSOLE -> new ConsoleLine(connect(door, files.console()));
             case FILES -> QuietGuest.of(replica);
+            case ADDRESSES -> GuestAddresses.of(replica);
             case PICTURE -> {
                 var qemu = replica.qmp();
                 if (qemu == null || !Files.exists(files.screen())) {

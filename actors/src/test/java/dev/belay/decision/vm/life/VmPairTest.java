@@ -621,7 +621,11 @@ class VmPairTest {
         void secureBootIsForEveryLevelButSystem() {
             var spec = SPEC.withFirmware(dev.belay.model.Firmware.UEFI_SECURE);
             assertThat(VmLevels.whyNever(spec.at(Level.COMPONENT))).isEmpty();
-            assertThat(VmLife.decide(VmHistory.NEW, BOTH, new VmInput.Create(spec.at(Level.SYSTEM), true)))
+            assertThat(
+                            VmLife.decide(
+                                    VmHistory.NEW,
+                                    BOTH,
+                                    new VmInput.Create(spec.at(Level.SYSTEM), true)))
                     .isInstanceOfSatisfying(
                             Rejected.class,
                             no -> assertThat(no.message()).contains("cannot carry Secure Boot"));

@@ -1,0 +1,83 @@
+package dev.belay.qemu.replica;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import dev.belay.model.NicSpec;
+import dev.belay.replica.GuestLine;
+import dev.belay.replica.HypervisorException;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.regex.Pattern;
+
+/** The addresses that a guest's agent tells for the VM's network cards, as a list in JSON. */
+record GuestAddresses(ByteArrayInputStream json) implements GuestLine {
+    /** A guest may say anything, and people's terminals show this. */
+    private static final Pattern ADDRESS = Pattern.compile("[0-9a-fA-F.:]{2,45}");
+
+    private static final int MOST_OF_A_CARD = 32;
+
+    /** Whoever asked waits longer, and so hears that no agent answers. */
+    private static final Duration LIMIT = Duration.ofSeconds(3);
+
+    /** Blocks. */
+    static GuestAddresses of(Replica replica) {
+        var spec = replica.manifest().spec();
+        if (!spec.guestAgent()) {
+            throw new HypervisorException(
+                    "VM '%s' has no guest agent; give it one while it is stopped, with 'guestAgent: yes' in its file and belay vm change -f"
+                            .formatted(spec.name()),
+                    false);
+        }
+        try (var agent = GuestAgent.meet(replica.files().agent(), LIMIT)) {
+            var told = ofCards(spec.nics(), agent.cards());
+            return new GuestAddresses(
+                    new ByteArrayInputStream(told.toString().getBytes(StandardCharsets.UTF_8)));
+        } catch (IOException e) {
+            throw new HypervisorException(
+                    "The guest agent of '%s' tells no addresses; see whether qemu-guest-agent runs in the guest"
+                            .formatted(spec.name()),
+                    false);
+        }
+    }
+
+    /** Leaves out the guest's own devices, such as loopback and the bridges of its containers. */
+    static ArrayNode ofCards(List<NicSpec> nics, JsonNode told) {
+        var cards = JsonNodeFactory.instance.arrayNode();
+        for (var nic : nics) {
+            var addresses =
+                    cards.addObject()
+                            .put("bridge", nic.bridge())
+                            .put("mac", nic.mac())
+                            .putArray("addresses");
+            told.valueStream()
+                    .filter(card ->
+                            card.path("hardware-address").asText().equalsIgnoreCase(nic.mac()))
+                    .flatMap(card -> card.path("ip-addresses").valueStream())
+                    // Windows writes the card's number behind some of them.
+                    .map(one -> one.path("ip-address").asText().replaceFirst("%.*", ""))
+                    .filter(address -> ADDRESS.matcher(address).matches())
+                    .limit(MOST_OF_A_CARD)
+                    .forEach(addresses::add);
+        }
+        return cards;
+    }
+
+    @Override
+    public byte[] read() {
+        return json.readAllBytes();
+    }
+
+    @Override
+    public void write(byte[] bytes) {
+        throw new UnsupportedOperationException("A list of addresses takes no keys.");
+    }
+
+    @Override
+    public void close() {
+        // The talk with the agent is over already.
+    }
+}

@@ -1,0 +1,32 @@
+package dev.belay.qemu.replica;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.model.NicSpec;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class GuestAddressesTest {
+    @Test
+    void onlyAddressesOfTheVmsOwnCardsAreTold() throws IOException {
+        var told =
+                new ObjectMapper()
+                        .readTree(
+                                """
+                                [{"hardware-address": "00:00:00:00:00:00", "ip-addresses": [{"ip-address": "127.0.0.1"}]},
+                                 {"hardware-address": "52:54:00:AB:34:56", "ip-addresses":
+                                   [{"ip-address": "192.0.2.7"}, {"ip-address": "fe80::1%4"}, {"ip-address": "no address"}]}]
+                                """);
+
+        var cards =
+                GuestAddresses.ofCards(
+                        List.of(new NicSpec("br0", "52:54:00:ab:34:56", Optional.empty())), told);
+
+        assertThat(cards.toString())
+                .isEqualTo(
+                        "[{\"bridge\":\"br0\",\"mac\":\"52:54:00:ab:34:56\",\"addresses\":[\"192.0.2.7\",\"fe80::1\"]}]");
+    }
+}
