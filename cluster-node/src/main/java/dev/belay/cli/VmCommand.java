@@ -496,8 +496,10 @@ final class VmCommand {
 
     @Command(
             aliases = "console",
-            description =
-                    "Show what a VM's guest wrote last to its serial console, on whichever server it runs or ran",
+            description = {
+                "Show what a VM's guest wrote last to its serial console, on whichever server it runs or ran",
+                "To type there: belay vm terminal."
+            },
             mixinStandardHelpOptions = true)
     int logs(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
