@@ -1,9 +1,9 @@
 package dev.belay.cluster;
 
-import java.util.function.Predicate;
 import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /**
  * The nodes of the cluster, and which of them this is. Every node's configuration names the same
