@@ -34,7 +34,9 @@ import picocli.CommandLine.TypeConversionException;
             VmChangeCommand.class,
             VmDisksCommand.class,
             VmBackupCommand.class,
+            VmBackupsCommand.class,
             VmRestoreCommand.class,
+            VmAddressesCommand.class,
             VmScreenCommand.class,
             VmScreenshotCommand.class,
             VmTerminalCommand.class
@@ -494,8 +496,10 @@ final class VmCommand {
 
     @Command(
             aliases = "console",
-            description =
-                    "Show what a VM's guest wrote last to its serial console, on whichever server it runs or ran",
+            description = {
+                "Show what a VM's guest wrote last to its serial console, on whichever server it runs or ran",
+                "To type there: belay vm terminal."
+            },
             mixinStandardHelpOptions = true)
     int logs(
             @Parameters(paramLabel = "<name>", description = NAME) String name,

@@ -523,6 +523,9 @@ public final class RunningNode {
                     monthly.close();
                     drills.close();
                 });
+        var backups = new DailyBackups(admin, journal::isLeader, system, Clock.systemUTC());
+        backups.start();
+        system.getWhenTerminated().whenComplete((_, _) -> backups.close());
         var named = OuterEndpoint.named(settings);
         var endpoint =
                 settings.roster()

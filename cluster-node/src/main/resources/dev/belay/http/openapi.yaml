@@ -317,6 +317,56 @@ paths:
         '409': {$ref: '#/components/responses/Conflict'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/backup/plan:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    put:
+      tags: [VMs]
+      operationId: planBackups
+      x-role: operator
+      summary: Let Belay save it each day
+      description: >-
+        The first backup begins at once, also after each change of the plan. One that fails, or is not whole 12 hours
+        after its time, is a concern. The plan belongs to the name, and stays when the VM is deleted.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/DailyBackup'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/DailyBackup'}}
+      responses:
+        '200': {description: All plans, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupPlan'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    delete:
+      tags: [VMs]
+      operationId: endBackups
+      x-role: operator
+      summary: 'Make no more daily backups of it; those that there are stay'
+      responses:
+        '200': {description: All plans, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupPlan'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /backups:
+    get:
+      tags: [VMs]
+      operationId: listBackupPlans
+      x-role: viewer
+      summary: 'Which VMs Belay saves each day, and how that went last'
+      responses:
+        '200': {description: All plans, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupPlan'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
   /vms/{name}/console/stream:
     parameters: [{$ref: '#/components/parameters/vm'}]
     get:
@@ -334,6 +384,21 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409': {$ref: '#/components/responses/Conflict'}
         '426': {$ref: '#/components/responses/NoWebSocket'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/addresses:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    get:
+      tags: [VMs]
+      operationId: showAddresses
+      x-role: operator
+      summary: Ask its guest agent which addresses its network cards have now
+      responses:
+        '200': {description: 'What the guest says, for each card', content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/CardAddresses'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
   /vms/{name}/screen:
@@ -1123,11 +1188,11 @@ components:
         latencyBudgetMillis: {type: integer, format: int32, minimum: 50, maximum: 10000, description: 'how long what it says may be held back at level system; left out: as its servers are configured'}
         onPowerOff: {type: string, description: 'what follows when its guest switches itself off: stop (when left out) or restart'}
         shutdownSeconds: {type: integer, format: int32, minimum: 1, maximum: 86400, description: 'how long a guest that is asked to switch itself off may take before it is killed; 600 when left out'}
-        guestAgent: {type: boolean, description: 'whether the guest gets the device for qemu-guest-agent, by which Belay keeps its clock right, and freezes its file systems for a backup; false when left out'}
+        guestAgent: {type: boolean, description: 'whether the guest gets the device for qemu-guest-agent, by which Belay keeps its clock right, freezes its file systems for a backup, and learns its addresses; false when left out'}
         screen: {type: boolean, description: 'whether the guest gets a graphics card, a keyboard and a mouse; true for a new VM when left out'}
         system: {type: string, description: 'linux (when left out) or windows, which wants another clock and another processor'}
         cdroms: {type: array, items: {$ref: '#/components/schemas/CdromWish'}}
-        firmware: {type: string, description: 'what boots it: bios (when left out) or uefi'}
+        firmware: {type: string, description: 'what boots it: bios (when left out), uefi, or uefi-secure, which is UEFI with Secure Boot and not for level system'}
         cloudInit: {$ref: '#/components/schemas/CloudInitWish'}
         priority: {type: integer, format: int32, minimum: 0, maximum: 1000, description: '100 when left out; the higher comes first when there is not room for all, or many start'}
         placement: {$ref: '#/components/schemas/Placement'}
@@ -1147,7 +1212,7 @@ components:
         format: {type: string, description: 'raw or qcow2; left out: a server looks, and what it finds stays'}
         sizeMiB: {allOf: [{$ref: '#/components/schemas/Size'}], description: 'of an ephemeral or mirrored disk; beside an image: at least as large'}
         readOnly: {type: boolean, default: false, description: 'of a shared or local disk: several VMs may have it'}
-        bus: {type: string, description: 'virtio (when left out), or sata for guests that do not know virtio'}
+        bus: {type: string, description: 'virtio (when left out), or sata for guests that do not know virtio; flash is only for the disk that Belay adds for Secure Boot'}
     Delivery:
       type: object
       required: [way, fault, said]
@@ -1178,6 +1243,13 @@ components:
       required: [name]
       properties:
         name: {type: string}
+    CardAddresses:
+      type: object
+      required: [bridge, mac, addresses]
+      properties:
+        bridge: {type: string}
+        mac: {type: string}
+        addresses: {type: array, items: {type: string}}
     ImageStep:
       type: object
       required: [done]
@@ -1187,6 +1259,36 @@ components:
         error: {type: string, description: 'why there is no image; nothing of it is left'}
         server: {type: string, description: the one that has it}
         name: {type: string}
+    DailyBackup:
+      type: object
+      required: [to]
+      properties:
+        to: {type: string, description: 'a folder that is there on the VM''s servers; each backup is a new folder in it'}
+        keep: {type: integer, format: int32, minimum: 1, maximum: 10000, description: 'so many backups of the VM stay there; left out: all'}
+        at: {type: string, default: '03:00', description: the time of day}
+        zone: {type: string, default: UTC, description: 'where it is that time, like Europe/Berlin'}
+    BackupPlan:
+      type: object
+      description: 'to, keep, at and zone are those of DailyBackup'
+      required: [vm, to, keep, at, zone, next, saved, failed]
+      properties:
+        vm: {$ref: '#/components/schemas/VmName'}
+        to: {type: string}
+        keep: {type: integer, format: int32, nullable: true}
+        at: {type: string}
+        zone: {type: string}
+        next: {type: string, format: date-time, description: 'when Belay tries next; in the past while that backup is made, or waits'}
+        saved: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'the newest whole backup of this plan; null: there is none yet'}
+        failed: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'the last try, if it failed'}
+    BackupTry:
+      type: object
+      nullable: true
+      required: [began, ended, folder, remark]
+      properties:
+        began: {type: string, format: date-time}
+        ended: {type: string, format: date-time}
+        folder: {type: string, nullable: true, description: 'has the backup; null: it failed'}
+        remark: {type: string, description: 'for people: why it failed; or which server made it, and what it lacks'}
     BackupStep:
       type: object
       required: [done]
@@ -1298,7 +1400,7 @@ components:
         screen: {type: boolean, nullable: true, description: 'null: it is older than screens are, and has none'}
         system: {type: string, enum: [LINUX, WINDOWS, null], nullable: true}
         cdroms: {type: array, items: {$ref: '#/components/schemas/Cdrom'}}
-        firmware: {type: string, enum: [BIOS, UEFI, null], nullable: true}
+        firmware: {type: string, enum: [BIOS, UEFI, UEFI_SECURE, null], nullable: true}
         cloudInit: {allOf: [{$ref: '#/components/schemas/CloudInit'}]}
         placement: {allOf: [{$ref: '#/components/schemas/Placement'}]}
         kernel: {type: string, nullable: true}
@@ -1343,7 +1445,7 @@ components:
         format: {type: string, enum: [raw, qcow2]}
         sizeMiB: {type: integer, format: int32, description: '0: as large as its file or image'}
         readOnly: {type: boolean, description: the guest cannot write it}
-        bus: {type: string, enum: [VIRTIO, SATA]}
+        bus: {type: string, enum: [VIRTIO, SATA, FLASH], description: 'FLASH: the disk uefi-variables, which Belay adds for Secure Boot'}
     Cdrom:
       type: object
       required: [name, image]
@@ -1532,7 +1634,7 @@ components:
       required: [id, kind, urgency, since, title, why, todo, down, unprotected]
       properties:
         id: {type: string, description: the same for as long as it lasts}
-        kind: {type: string, enum: [VOTES, DISARMED, SERVER, WITNESS, COMPONENT, NETWORK, CLOCK, FENCE_AGENT, ACCESS, DRILL, VM]}
+        kind: {type: string, enum: [VOTES, DISARMED, SERVER, WITNESS, COMPONENT, NETWORK, CLOCK, FENCE_AGENT, ACCESS, DRILL, BACKUP, VM]}
         urgency: {type: string, enum: [NOW, SOON, NONE], description: 'NOW: VMs are down until somebody does something. SOON: before the next failure. NONE: it mends itself, or somebody wants it so'}
         since: {type: string, format: date-time, nullable: true, description: null when that is not known}
         title: {type: string}

@@ -174,6 +174,24 @@ class CliTest {
     }
 
     @Test
+    void aBackupThatIsCutOffOrOfANewerVersionIsRefusedWithTheRemedy() throws IOException {
+        var file = folder.resolve("vm.json");
+        var whole = TestNode.spec("web");
+        for (var damaged : List.of("", whole.substring(0, 30))) {
+            Files.writeString(file, damaged);
+            assertThat(belay("vm restore " + folder)).isEqualTo(1);
+            assertThat(err()).contains("The backup is damaged");
+        }
+        for (var newer : List.of("{\"tpm\": true,", "{\"firmware\": \"coreboot\",")) {
+            Files.writeString(file, newer + whole.substring(1));
+            assertThat(belay("vm restore " + folder)).isEqualTo(1);
+            assertThat(err()).contains("a newer Belay", "Update Belay");
+        }
+        Files.writeString(file, whole);
+        assertThat(belay("vm restore " + folder)).isZero();
+    }
+
+    @Test
     void monthlyDrillsArePlannedAndEnded() {
         assertThat(belay("drill")).isZero();
         assertThat(out()).startsWith("Belay begins no drills by itself.");
@@ -185,6 +203,25 @@ class CliTest {
         assertThat(out()).startsWith("Each server has a drill once a month at 03:00 (");
         assertThat(belay("drill --every never")).isZero();
         assertThat(out()).startsWith("Belay begins no drills by itself.");
+    }
+
+    @Test
+    void dailyBackupsArePlannedShownAndEnded() {
+        assertThat(belay("vm backup web --to /backup --every day")).isEqualTo(1);
+        belay("vm create -f " + spec);
+        assertThat(belay("vm backup web --every day")).isEqualTo(2);
+        assertThat(belay("vm backup web --to /backup --every week")).isEqualTo(2);
+        assertThat(belay("vm backup web --to /backup --at 04:00")).isEqualTo(2);
+        assertThat(belay("vm backup web --to backup --every day --at 24:00")).isEqualTo(1);
+        assertThat(err()).contains("absolute path", "a time of day like 03:00");
+        assertThat(belay("vm backup web --to /backup --every day --keep 7")).isZero();
+        assertThat(out()).startsWith("Belay saves web in /backup each day at 03:00 (");
+        assertThat(belay("vm backups")).isZero();
+        assertThat(out()).containsPattern("web +/backup +7 +03:00");
+        assertThat(belay("vm backup wep --every never")).isEqualTo(1);
+        assertThat(belay("vm backup web --every never")).isZero();
+        assertThat(belay("vm backups")).isZero();
+        assertThat(out()).startsWith("Belay makes no backups by itself.");
     }
 
     @Test
