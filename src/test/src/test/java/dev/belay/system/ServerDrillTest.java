@@ -89,7 +89,9 @@ class ServerDrillTest {
         cluster.awaitAnswer(shop);
         assertThat(web.lines()).as("acknowledged lines").isEqualTo(1);
         assertThat(shop.lines()).as("acknowledged lines").isEqualTo(1);
-        outcomes.keySet().forEach(cluster::awaitOneCopy);
+        cluster.awaitOneCopy("web");
+        cluster.awaitOneCopy("shop");
+        cluster.lab().awaitLockstep("twin", Cluster.PATIENCE);
     }
 
     @Test
