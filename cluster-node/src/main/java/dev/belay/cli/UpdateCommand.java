@@ -26,7 +26,7 @@ import picocli.CommandLine.Option;
         name = "update",
         description = {
             "Let this machine's node go on with the version of Belay that is installed, while its VMs run.",
-            "Run it as root on one machine after the other. It refuses while a node is missing, or a VM is getting its second copy."
+            "Run it as root on one machine after the other. It refuses while a node is missing, a VM is getting its second copy, or one with a shared disk runs here."
         },
         mixinStandardHelpOptions = true)
 final class UpdateCommand implements Callable<Integer> {
@@ -48,6 +48,12 @@ final class UpdateCommand implements Callable<Integer> {
             description =
                     "Wait no longer than this until all VMs are covered again; default: ${DEFAULT-VALUE}")
     private int timeout;
+
+    @Option(
+            names = "--anyway",
+            description =
+                    "Also while VMs with a shared disk run here. They reboot if the node starts slowly")
+    private boolean anyway;
 
     private static final class Instead {
         @Option(
@@ -100,6 +106,7 @@ final class UpdateCommand implements Callable<Integer> {
             session.err().println("%s has %s already.".formatted(node, release()));
         } else {
             new UpdateGuard(session).check(node);
+            spareSharedDisks(session, node);
             newest.ifPresent(version -> versions.orElseThrow().choose(version));
             restart(session, node, release());
         }
@@ -149,8 +156,17 @@ final class UpdateCommand implements Callable<Integer> {
         session.client()
                 .look("/servers")
                 .ifPresent(nodes -> UpdateGuard.refuseWithoutMajority(nodes.body(), node));
+        spareSharedDisks(session, node);
         versions.orElseThrow().choose(previous);
         restart(session, node, plain(previous.name()));
+    }
+
+    private void spareSharedDisks(Session session, String node) throws InterruptedException {
+        if (!anyway) {
+            session.client()
+                    .look("/vms")
+                    .ifPresent(vms -> UpdateGuard.refuseWithSharedDisks(vms.body(), node));
+        }
     }
 
     private void restart(Session session, String node, String release)

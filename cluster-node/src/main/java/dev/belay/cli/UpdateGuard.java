@@ -58,6 +58,31 @@ record UpdateGuard(Session session) {
         }
     }
 
+    /**
+     * Other VMs are paused if the node is not back within its lease, but one with a shared disk is
+     * killed then (safety.md 9).
+     */
+    static void refuseWithSharedDisks(JsonNode vms, String node) {
+        var endangered =
+                vms.valueStream()
+                        .filter(vm -> vm.path("primary").asText().equals(node))
+                        .filter(UpdateGuard::hasSharedDisk)
+                        .map(vm -> vm.path("name").asText())
+                        .toList();
+        if (!endangered.isEmpty()) {
+            throw new CliException(
+                    "Nothing was changed: a VM with a shared disk reboots if its node needs more than a few seconds to start, and %s runs %s."
+                            .formatted(node, String.join(", ", endangered)),
+                    "Move each of them first, while it runs: belay vm move <name> <server>. Or take that risk: --anyway");
+        }
+    }
+
+    private static boolean hasSharedDisk(JsonNode vm) {
+        return vm.path("disks")
+                .valueStream()
+                .anyMatch(disk -> disk.path("kind").asText().equals("SHARED"));
+    }
+
     /** What the node's short absence costs all VMs, in a sentence; empty: nothing. */
     static Optional<String> price(JsonNode nodes, String node) {
         // A node of the last release does not tell whether it is needed.

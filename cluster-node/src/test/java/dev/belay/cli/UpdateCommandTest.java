@@ -90,6 +90,22 @@ class UpdateCommandTest {
     }
 
     @Test
+    void aVmWithASharedDiskHasToLeaveFirst() throws IOException {
+        var vms =
+                ApiClient.MAPPER.readTree(
+                        """
+                        [{"name": "web", "primary": "alpha", "disks": [{"kind": "SHARED"}]},
+                         {"name": "shop", "primary": "bravo", "disks": [{"kind": "MIRRORED"}]},
+                         {"name": "off", "primary": null, "disks": [{"kind": "SHARED"}]}]
+                        """);
+
+        assertThatThrownBy(() -> UpdateGuard.refuseWithSharedDisks(vms, "alpha"))
+                .isInstanceOf(CliException.class)
+                .hasMessageContaining("alpha runs web.");
+        UpdateGuard.refuseWithSharedDisks(vms, "bravo");
+    }
+
+    @Test
     void aNodeThatIsBackAlreadyIsNotRestarted(@TempDir Path home) throws IOException {
         install(home);
         runsFrom = Optional.of(Path.of("0.2.0"));

@@ -75,6 +75,7 @@ final class Installations implements AutoCloseable {
                                 "PATH=" + machine + ":" + System.getenv("PATH"),
                                 folder.resolve(node).resolve("belay").toString(),
                                 "update",
+                                "--anyway",
                                 "--timeout",
                                 PATIENCE,
                                 "--api",
