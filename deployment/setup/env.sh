@@ -7,6 +7,7 @@
 #   need_leash   BELAY_LEASH
 #   need_guest   BELAY_GUEST_KERNEL, BELAY_GUEST_INITRD
 #   need_programs  BELAY_GUEST_PROGRAMS
+#   need_debian  BELAY_GUEST_SERVER, BELAY_GUEST_INSTALLER
 #   need_tunnel  BELAY_WIREGUARD_GO
 
 belay_deployment=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)
@@ -61,4 +62,16 @@ need_programs() {
     BELAY_GUEST_PROGRAMS=$("$belay_deployment/guest/programs.sh") || exit
   fi
   export BELAY_GUEST_PROGRAMS
+}
+
+# A Debian server and Debian's installer, which boot by UEFI.
+need_debian() {
+  "$belay_deployment/setup/packages.sh" ssh:openssh-client
+  if [ -z "${BELAY_GUEST_SERVER:-}" ]; then
+    BELAY_GUEST_SERVER=$("$belay_deployment/guest/server.sh") || exit
+  fi
+  if [ -z "${BELAY_GUEST_INSTALLER:-}" ]; then
+    BELAY_GUEST_INSTALLER=$("$belay_deployment/guest/installer.sh") || exit
+  fi
+  export BELAY_GUEST_SERVER BELAY_GUEST_INSTALLER
 }

@@ -1,0 +1,104 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.programs.DebianGuest;
+import java.awt.Color;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.concurrent.atomic.AtomicInteger;
+import javax.imageio.ImageIO;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/**
+ * Debian's installer boots from its medium by UEFI, without virtio, and takes an answer. Emulated,
+ * that needs minutes, so this runs before a release only. Its pictures stay in {@code target}.
+ */
+@Tag("deep")
+class InstallerTest {
+    private static final String VM = "/api/v1/vms/new";
+    private static final char ENTER = 0xff0d;
+
+    /** The installer marks the chosen answer with a red bar of more pixels than this. */
+    private static final int BAR = 1000;
+
+    @RegisterExtension static final LabExtension LAB = new LabExtension("installer");
+
+    @Test
+    void itAsksForTheLanguageAndAKeyLeadsToTheNextQuestion() throws Exception {
+        assertThat(Api.call(LAB.lab(), "POST", "/api/v1/cluster/version/finish", "").status())
+                .isEqualTo(200);
+        var created =
+                Api.call(
+                        LAB.lab(),
+                        "POST",
+                        "/api/v1/vms",
+                        """
+                        {"name": "new", "memoryMiB": 1024, "firmware": "uefi",
+                         "disks": [{"name": "root", "kind": "mirrored", "bus": "sata", "sizeMiB": 4096}],
+                         "cdroms": [{"name": "install", "image": "%s"}],
+                         "nics": [{"bridge": "br0", "model": "e1000e"}]}\
+                        """
+                                .formatted(System.getenv("BELAY_GUEST_INSTALLER")));
+        assertThat(created.status()).as(created.detail()).isEqualTo(201);
+
+        int first = awaitQuestion("installer-1.png", 0);
+        try (var viewer = new Viewer(api("/screen"))) {
+            viewer.press(ENTER);
+            awaitQuestion("installer-2.png", first);
+        }
+    }
+
+    /**
+     * Waits until the screen shows a question, and no longer changes.
+     *
+     * @param earlier a question that does not count
+     * @return a sum of the picture
+     */
+    private static int awaitQuestion(String name, int earlier) {
+        var last = new AtomicInteger();
+        await().atMost(DebianGuest.BOOT)
+                .pollInterval(Duration.ofSeconds(3))
+                .ignoreExceptions()
+                .until(() -> {
+                    var pixels = pixels(Path.of("target", name));
+                    int sum = Arrays.hashCode(pixels);
+                    return last.getAndSet(sum) == sum
+                            && sum != earlier
+                            && Arrays.stream(pixels).filter(InstallerTest::isRed).count() > BAR;
+                });
+        return last.get();
+    }
+
+    private static boolean isRed(int pixel) {
+        var colour = new Color(pixel);
+        return colour.getRed() > 150 && colour.getGreen() < 50 && colour.getBlue() < 50;
+    }
+
+    private static int[] pixels(Path file) throws IOException, InterruptedException {
+        try (var client = HttpClient.newHttpClient()) {
+            Files.write(
+                    file,
+                    client.send(
+                                    HttpRequest.newBuilder(api("/screenshot")).build(),
+                                    BodyHandlers.ofByteArray())
+                            .body());
+        }
+        var image = ImageIO.read(file.toFile());
+        return image.getRGB(0, 0, image.getWidth(), image.getHeight(), null, 0, image.getWidth());
+    }
+
+    private static URI api(String path) {
+        return LAB.lab().apis().getFirst().resolve(VM + path);
+    }
+}
