@@ -1188,7 +1188,7 @@ components:
         latencyBudgetMillis: {type: integer, format: int32, minimum: 50, maximum: 10000, description: 'how long what it says may be held back at level system; left out: as its servers are configured'}
         onPowerOff: {type: string, description: 'what follows when its guest switches itself off: stop (when left out) or restart'}
         shutdownSeconds: {type: integer, format: int32, minimum: 1, maximum: 86400, description: 'how long a guest that is asked to switch itself off may take before it is killed; 600 when left out'}
-        guestAgent: {type: boolean, description: 'whether the guest gets the device for qemu-guest-agent, by which Belay keeps its clock right, freezes its file systems for a backup, and learns its addresses; false when left out'}
+        guestAgent: {type: boolean, description: 'whether the guest gets the device for qemu-guest-agent, by which Belay keeps its clock right, freezes its file systems for a backup, shuts it down and learns its addresses; false when left out'}
         screen: {type: boolean, description: 'whether the guest gets a graphics card, a keyboard and a mouse; true for a new VM when left out'}
         system: {type: string, description: 'linux (when left out) or windows, which wants another clock and another processor'}
         cdroms: {type: array, items: {$ref: '#/components/schemas/CdromWish'}}

@@ -116,6 +116,13 @@ final class GuestAgent implements AutoCloseable {
         return next().path("return").asText().equals("frozen");
     }
 
+    /** Has the guest switch itself off. An agent that does it answers nothing. */
+    void shutDown() throws IOException {
+        send("guest-shutdown", JSON.createObjectNode());
+        // QEMU drops what it has not handed on when the line is closed, so wait for an answer.
+        greet();
+    }
+
     /** The guest's network cards, as the agent lists them. */
     JsonNode cards() throws IOException {
         var reply = order("guest-network-get-interfaces");

@@ -1,19 +1,26 @@
 package dev.belay.qemu.replica;
 
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Asks a guest to switch itself off, again and again until it has: one that still boots is deaf,
- * and so is one whose services do not listen yet.
+ * and so is one whose services do not listen yet. A guest that does not heed its button at once is
+ * asked by its guest agent, too.
  */
 public final class PowerButton {
+    private static final Logger log = LoggerFactory.getLogger(PowerButton.class);
     private static final Duration AGAIN = Duration.ofSeconds(5);
 
     /** Whoever stands still for so long, for a copy that was lost say, does not go on by itself. */
     private static final Duration STANDS = Duration.ofSeconds(30);
 
     private final Replica replica;
+    private final AtomicBoolean asksAgent = new AtomicBoolean();
 
     /** On System.nanoTime. Guarded by this. */
     private Optional<Long> end = Optional.empty();
@@ -52,6 +59,7 @@ public final class PowerButton {
                 // One in lockstep leaves its QEMU standing for whoever decides about both.
                 return Optional.empty();
             }
+            askAgent();
             ran = status.equals("running") ? System.nanoTime() : ran;
             stands = System.nanoTime() - ran > STANDS.toNanos();
         }
@@ -62,5 +70,27 @@ public final class PowerButton {
                                         .plusMillis(500)
                                         .toSeconds(),
                                 stands ? "stood still" : "had not switched itself off"));
+    }
+
+    /** Returns at once: an agent that does not answer must not make the guest's time longer. */
+    private void askAgent() {
+        if (replica.manifest().spec().guestAgent()
+                && replica.leadsGuest()
+                && asksAgent.compareAndSet(false, true)) {
+            Thread.ofVirtual().name("shut-down-" + replica.right().vm()).start(this::talkToAgent);
+        }
+    }
+
+    private void talkToAgent() {
+        try (var agent = GuestAgent.meet(replica.files().agent())) {
+            agent.shutDown();
+        } catch (IOException e) {
+            log.debug(
+                    "The guest agent of {} says nothing about a shutdown: {}",
+                    replica.right(),
+                    e.getMessage());
+        } finally {
+            asksAgent.set(false);
+        }
     }
 }
