@@ -1,6 +1,7 @@
 package dev.belay.cluster;
 
 import dev.belay.decision.Evidence;
+import dev.belay.decision.server.Isolation;
 import dev.belay.decision.server.Presence;
 import dev.belay.decision.server.Presence.ConnectResult;
 import dev.belay.decision.server.ServerState;
@@ -354,7 +355,7 @@ public final class Membership extends AbstractBehavior<Membership.Message> {
 
     private void report(ServerName server) {
         var listener = listeners.get(server);
-        if (listener != null) {
+        if (listener != null && (isInDoubt(server) || !isCutOff())) {
             lost(server)
                     .ifPresent(lost -> {
                         missedByListener.add(server);
@@ -391,6 +392,10 @@ public final class Membership extends AbstractBehavior<Membership.Message> {
                         count.before(),
                         verdict instanceof Presence.Verdict.Lost gone && gone.dead(),
                         presence.silentFor(now)));
+    }
+
+    private boolean isCutOff() {
+        return Isolation.isCutOff(quorum.getAsBoolean(), presences.values());
     }
 
     private boolean isInDoubt(ServerName server) {
