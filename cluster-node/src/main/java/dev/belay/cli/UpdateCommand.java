@@ -106,7 +106,7 @@ final class UpdateCommand implements Callable<Integer> {
             session.err().println("%s has %s already.".formatted(node, release()));
         } else {
             new UpdateGuard(session).check(node);
-            spareSharedDisks(session, node);
+            spareSharedDisks(Optional.of(session.client().get("/vms")), node);
             newest.ifPresent(version -> versions.orElseThrow().choose(version));
             restart(session, node, release());
         }
@@ -156,16 +156,17 @@ final class UpdateCommand implements Callable<Integer> {
         session.client()
                 .look("/servers")
                 .ifPresent(nodes -> UpdateGuard.refuseWithoutMajority(nodes.body(), node));
-        spareSharedDisks(session, node);
+        spareSharedDisks(session.client().look("/vms"), node);
         versions.orElseThrow().choose(previous);
         restart(session, node, plain(previous.name()));
     }
 
-    private void spareSharedDisks(Session session, String node) throws InterruptedException {
+    /**
+     * @param vms empty: the node does not answer, and has to go back all the same
+     */
+    private void spareSharedDisks(Optional<Answer> vms, String node) {
         if (!anyway) {
-            session.client()
-                    .look("/vms")
-                    .ifPresent(vms -> UpdateGuard.refuseWithSharedDisks(vms.body(), node));
+            vms.ifPresent(answer -> UpdateGuard.refuseWithSharedDisks(answer.body(), node));
         }
     }
 

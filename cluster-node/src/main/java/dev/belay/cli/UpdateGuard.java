@@ -73,7 +73,8 @@ record UpdateGuard(Session session) {
             throw new CliException(
                     "Nothing was changed: a VM with a shared disk reboots if its node needs more than a few seconds to start, and %s runs %s."
                             .formatted(node, String.join(", ", endangered)),
-                    "Move each of them first, while it runs: belay vm move <name> <server>. Or take that risk: --anyway");
+                    "Let them move away first, while they run: belay server maintenance %s. Or take that risk: --anyway"
+                            .formatted(node));
         }
     }
 
