@@ -82,6 +82,13 @@ public final class ChaosCommand implements Callable<Integer> {
     private LabCluster.Change also = LabCluster.Change.NOTHING;
 
     @Option(
+            names = "--lease",
+            paramLabel = "SECONDS",
+            description =
+                    "In the lab, leases last so long: 3 (default) to 20. A machine that does other work, too, needs more than 3.")
+    private Optional<Integer> lease = Optional.empty();
+
+    @Option(
             names = "--only",
             paramLabel = "<fault>",
             split = ",",
@@ -171,27 +178,33 @@ public final class ChaosCommand implements Callable<Integer> {
     }
 
     private void check() {
-        var wrong =
-                minutes < 1 || servers < 2 || servers > 5
-                        ? "--minutes takes a number from 1 on, --servers 2 to 5"
-                        : vms.isEmpty() != api.nodes().isEmpty()
-                                ? "Your own cluster takes both: --api with its nodes, and --vms with those that may be touched"
-                                : (programs || also != LabCluster.Change.NOTHING)
-                                                && (ground != Ground.LAB || !vms.isEmpty())
-                                        ? "--programs and --also are for the lab"
-                                        : vms.isEmpty() && !(hit.isEmpty() && reach.isEmpty())
-                                                ? "--hit and --reach are for your own cluster, which --api names"
-                                                : reach.isPresent() && hit.isEmpty()
-                                                        ? "--reach takes --hit, too, with the servers that may be hit"
-                                                        : reach.map(Reach::parse)
-                                                                        .filter(way ->
-                                                                                !way
-                                                                                        .namesTheMachine())
-                                                                        .isPresent()
-                                                                ? "--reach needs {} where the server's name goes, like 'ssh root@{}'"
-                                                                : "";
-        if (!wrong.isEmpty()) {
-            throw new ParameterException(spec.commandLine(), wrong);
+        refuseIf(
+                minutes < 1 || servers < 2 || servers > 5,
+                "--minutes takes a number from 1 on, --servers 2 to 5");
+        refuseIf(
+                lease.filter(seconds -> seconds < 3 || seconds > 20).isPresent(),
+                "--lease takes 3 to 20 seconds");
+        refuseIf(
+                vms.isEmpty() != api.nodes().isEmpty(),
+                "Your own cluster takes both: --api with its nodes, and --vms with those that may be touched");
+        refuseIf(
+                (programs || also != LabCluster.Change.NOTHING || lease.isPresent())
+                        && (ground != Ground.LAB || !vms.isEmpty()),
+                "--programs, --also and --lease are for the lab");
+        refuseIf(
+                vms.isEmpty() && !(hit.isEmpty() && reach.isEmpty()),
+                "--hit and --reach are for your own cluster, which --api names");
+        refuseIf(
+                reach.isPresent() && hit.isEmpty(),
+                "--reach takes --hit, too, with the servers that may be hit");
+        refuseIf(
+                reach.map(Reach::parse).filter(way -> !way.namesTheMachine()).isPresent(),
+                "--reach needs {} where the server's name goes, like 'ssh root@{}'");
+    }
+
+    private void refuseIf(boolean isWrong, String why) {
+        if (isWrong) {
+            throw new ParameterException(spec.commandLine(), why);
         }
     }
 
@@ -200,7 +213,11 @@ public final class ChaosCommand implements Callable<Integer> {
             return RunningCluster.of(api.open(), new Permission(vms, hit, reach.map(Reach::parse)));
         }
         return switch (ground) {
-            case LAB -> LabCluster.up(servers, programs, also, progress);
+            case LAB ->
+                    LabCluster.up(
+                            new LabCluster.Layout(
+                                    servers, programs, also, lease.map(Duration::ofSeconds)),
+                            progress);
             case DOCKER -> DockerCluster.up(progress);
         };
     }

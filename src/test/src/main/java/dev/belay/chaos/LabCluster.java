@@ -59,6 +59,21 @@ final class LabCluster implements TestedCluster {
         JOIN
     }
 
+    /**
+     * What the lab is made of.
+     *
+     * @param withPrograms one more VM at level SYSTEM, of Debian with nginx and PostgreSQL
+     * @param lease empty: as long as nodes have it by default
+     */
+    record Layout(int servers, boolean withPrograms, Change change, Optional<Duration> lease) {
+        private String settings() {
+            return SETTINGS
+                    + (change == Change.JOIN ? FIVE_VOTE : "")
+                    + lease.map(time -> "\nbelay.lease.duration = %dms".formatted(time.toMillis()))
+                            .orElse("");
+        }
+    }
+
     private final Lab lab;
     private final Optional<Installations> installations;
     private final List<Guest> guests;
@@ -69,13 +84,12 @@ final class LabCluster implements TestedCluster {
         this.guests = List.copyOf(guests);
     }
 
-    /**
-     * @param withPrograms one more VM at level SYSTEM, of Debian with nginx and PostgreSQL
-     */
-    static LabCluster up(int servers, boolean withPrograms, Change change, Progress progress) {
+    static LabCluster up(Layout layout, Progress progress) {
+        var change = layout.change();
+        boolean withPrograms = layout.withPrograms();
         var options =
-                LabOptions.of(NAME, servers, 1)
-                        .withSettings(SETTINGS + (change == Change.JOIN ? FIVE_VOTE : ""))
+                LabOptions.of(NAME, layout.servers(), 1)
+                        .withSettings(layout.settings())
                         .withFakeClock(true)
                         .withJoining(change == Change.JOIN)
                         .withProgress(progress)

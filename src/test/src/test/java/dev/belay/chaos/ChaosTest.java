@@ -14,8 +14,11 @@ import dev.belay.lab.TestVm;
 import dev.belay.system.Deep;
 import dev.belay.system.SharedLabs;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Optional;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -30,6 +33,18 @@ class ChaosTest {
     private static final Duration LENGTH =
             Deep.instead(Duration.ofMinutes(1), Duration.ofMinutes(30));
 
+    /**
+     * The default lease holds only while an election takes less than 3 s (safety.md 12), which
+     * nobody can promise beside other tests. {@code ElectionStallTest} measures that.
+     */
+    private static final LabCluster.Layout LAYOUT =
+            new LabCluster.Layout(
+                    2, false, LabCluster.Change.NOTHING, Optional.of(Duration.ofSeconds(15)));
+
+    private static final Pattern TELLING = Pattern.compile(" (chaos|api|WARN|ERROR) |[Ll]ease");
+    private static final int LINES_TOLD = 40;
+    private static final int LONGEST_LINE = 200;
+
     @Test
     void noPromiseIsBrokenWhileThingsFail() throws IOException {
         var plan = new ChaosRun.Plan(SEED, LENGTH, FOLDER);
@@ -38,23 +53,34 @@ class ChaosTest {
                 new ChaosRun(
                                 plan,
                                 () ->
-                                        SharedLabs.oneAtATime(() ->
-                                                LabCluster.up(
-                                                        2,
-                                                        false,
-                                                        LabCluster.Change.NOTHING,
-                                                        System.err::println)),
+                                        SharedLabs.oneAtATime(
+                                                () -> LabCluster.up(LAYOUT, System.err::println)),
                                 System.err::println)
                         .run();
 
         result.verdict().report().forEach(System.err::println);
-        assertThat(result.verdict().violations()).as("seed %d, see %s", SEED, FOLDER).isEmpty();
+        assertThat(result.verdict().violations())
+                .as("seed %d, see %s%n%s", SEED, FOLDER, result.isGood() ? "" : whatCameBefore())
+                .isEmpty();
         assertThat(result.faults()).isPositive();
+    }
+
+    /** What led to the first broken promise, as a build machine keeps no files. */
+    private static String whatCameBefore() throws IOException {
+        var lines =
+                Files.readAllLines(FOLDER.resolve(Chronicle.FILE)).stream()
+                        .takeWhile(line -> !line.contains("BROKEN: "))
+                        .filter(TELLING.asPredicate())
+                        .map(line -> line.substring(0, Math.min(line.length(), LONGEST_LINE)))
+                        .toList();
+        return String.join(
+                "\n", lines.subList(Math.max(0, lines.size() - LINES_TOLD), lines.size()));
     }
 
     /**
      * Whoever believes a fence agent that lies runs a VM twice while the old server's lease lasts.
-     * Were the judge blind, it would be so here.
+     * Were the judge blind, it would be so here. The lease outlasts the test, however long the
+     * second guest takes to boot.
      */
     @Test
     void aVmThatRunsTwiceIsSeen(@TempDir Path folder) throws IOException {
@@ -62,7 +88,7 @@ class ChaosTest {
         var options =
                 LabOptions.of("twice", 2, 1)
                         .withFence(Fence.LIES)
-                        .withSettings("belay { fencing.after-silence = 1s, lease.duration = 40s }")
+                        .withSettings("belay { fencing.after-silence = 1s, lease.duration = 10m }")
                         .boundToThisProcess();
         try (var lab = SharedLabs.oneAtATime(() -> Lab.up(options));
                 var recorder = new Recorder(history)) {
@@ -74,7 +100,7 @@ class ChaosTest {
                     var _ = AddressWatch.of(recorder, guest).orElseThrow()) {
                 lab.cut(first, Lab.Direction.BOTH);
 
-                await().atMost(PATIENCE)
+                await().atMost(PATIENCE.multipliedBy(4))
                         .pollInterval(Duration.ofSeconds(1))
                         .untilAsserted(() -> {
                             recorder.flush();
