@@ -14,7 +14,10 @@ import org.slf4j.LoggerFactory;
  */
 final class GuestClock {
     private static final Logger log = LoggerFactory.getLogger(GuestClock.class);
-    private static final Duration LOOK = Duration.ofSeconds(1);
+    private static final Duration LOOK = Duration.ofMillis(100);
+
+    /** The agent is left alone for so long after it has set the clock, as others need it, too. */
+    private static final Duration REST = Duration.ofMillis(500);
 
     /** The clock is set when it is so much behind. */
     private static final Duration MOST_BEHIND = Duration.ofMillis(400);
@@ -55,11 +58,14 @@ final class GuestClock {
 
     private void run() {
         var pause = LOOK;
+        var rest = REST;
         while (Waiting.millis(pause.toMillis()) && !replica.isReleased() && !replica.isEnded()) {
+            pause = LOOK;
             if (!replica.leadsGuest()) {
                 followed();
             } else if (isDue()) {
-                pause = set() ? LOOK : longer(pause);
+                rest = set() ? REST : longer(rest);
+                pause = rest;
             }
         }
     }
