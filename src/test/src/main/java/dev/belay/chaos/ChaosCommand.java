@@ -4,6 +4,7 @@ import dev.belay.chaos.RunningCluster.Permission;
 import dev.belay.cli.ClusterApi;
 import dev.belay.judge.Judge;
 import dev.belay.judge.Judge.Verdict;
+import dev.belay.judge.Matrix;
 import dev.belay.lab.Elapsed;
 import dev.belay.lab.LabCommand;
 import dev.belay.lab.LabOptions.Progress;
@@ -110,6 +111,14 @@ public final class ChaosCommand implements Callable<Integer> {
     private Optional<Path> judged = Optional.empty();
 
     @Option(
+            names = "--sum",
+            paramLabel = "FOLDER",
+            split = ",",
+            description =
+                    "Only tell how often each fault met each level in these earlier runs together. Ends with status 1 if one never did.")
+    private List<Path> summed = List.of();
+
+    @Option(
             names = "--vms",
             paramLabel = "<vm>",
             split = ",",
@@ -156,6 +165,10 @@ public final class ChaosCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         if (judged.isPresent()) {
             return tell(Judge.judge(judged.get().resolve(ChaosRun.HISTORY)));
+        }
+        if (!summed.isEmpty()) {
+            return tell(
+                    Matrix.of(summed.stream().map(run -> run.resolve(ChaosRun.HISTORY)).toList()));
         }
         if (stop) {
             return RunningChaos.end(out) ? tell("It has ended.") : tell("None goes on there.");
@@ -225,6 +238,12 @@ public final class ChaosCommand implements Callable<Integer> {
     private int tell(String line) {
         say(line);
         return 0;
+    }
+
+    private int tell(Matrix matrix) {
+        matrix.lines().forEach(this::say);
+        matrix.missing().forEach(cell -> say("NOT PROVED  " + cell));
+        return matrix.missing().isEmpty() ? 0 : 1;
     }
 
     private int tell(Verdict verdict) {

@@ -11,35 +11,20 @@ import java.util.TreeMap;
 /**
  * What a run tried, and what it cost the clients.
  *
- * @param tried kinds of faults, and how often each was meant for each VM
- * @param levels that the VMs had last, by their names
  * @param silences by level: how long clients had to wait during each fault, in ms, the shortest
  *     first
  */
-record Report(
-        List<String> vms,
-        Map<String, Map<String, Integer>> tried,
-        Map<String, List<Long>> silences,
-        Map<String, String> levels,
-        Duration length) {
+record Report(Matrix tried, Map<String, List<Long>> silences, Duration length) {
     /** A run of this length has had the time for everything. */
-    private static final Duration LONG = Duration.ofHours(1);
+    private static final Duration LONG = Duration.ofHours(2);
 
     /** What a fault does shows within this time after it was mended. */
     private static final long AFTERMATH = Duration.ofSeconds(10).toNanos();
 
     static Report of(History history) {
-        Map<String, Map<String, Integer>> tried = new TreeMap<>();
-        history.faults().stream()
-                .filter(Fault::wasTried)
-                .forEach(fault ->
-                        tried.computeIfAbsent(fault.kind(), _ -> new TreeMap<>())
-                                .merge(fault.about(), 1, Integer::sum));
-        Map<String, String> levels = new TreeMap<>();
         Map<String, List<Long>> silences = new TreeMap<>();
         for (var vm : history.vms()) {
             var level = level(history, vm);
-            levels.put(vm, level);
             var answers = answers(history, vm);
             for (var fault : history.faults()) {
                 if (fault.to() != Fault.NEVER && !fault.of().contains(vm)) {
@@ -50,10 +35,8 @@ record Report(
         }
         silences.values().forEach(all -> all.sort(Long::compare));
         return new Report(
-                history.vms(),
-                tried,
+                Matrix.of(history),
                 silences,
-                levels,
                 Duration.ofNanos(Math.max(0, history.end() - history.begin())));
     }
 
@@ -85,31 +68,11 @@ record Report(
 
     /** What a long run left out, though it had the time for everything. */
     List<String> missing() {
-        var missing = new ArrayList<String>();
-        if (length.compareTo(LONG) >= 0) {
-            tried.forEach((kind, about) ->
-                    vms.stream()
-                            .filter(vm -> !about.containsKey(vm))
-                            .forEach(vm -> missing.add(kind + " never met " + vm)));
-        }
-        return missing;
+        return length.compareTo(LONG) >= 0 ? tried.missing() : List.of();
     }
 
     List<String> lines() {
-        var lines = new ArrayList<String>();
-        var head = new StringBuilder("%-18s".formatted("faults"));
-        var below = new StringBuilder("%-18s".formatted(""));
-        vms.forEach(vm -> {
-            head.append("%12s".formatted(vm));
-            below.append("%12s".formatted(levels.getOrDefault(vm, "").toLowerCase(Locale.ROOT)));
-        });
-        lines.add(head.toString());
-        lines.add(below.toString());
-        tried.forEach((kind, about) -> {
-            var line = new StringBuilder("%-18s".formatted(kind));
-            vms.forEach(vm -> line.append("%12d".formatted(about.getOrDefault(vm, 0))));
-            lines.add(line.toString());
-        });
+        var lines = new ArrayList<>(tried.lines());
         lines.add("%-18s%12s%12s%12s".formatted("silence, s", "median", "99 %", "longest"));
         silences.forEach((level, all) ->
                 lines.add(

@@ -35,11 +35,15 @@ class ChaosTest {
 
     /**
      * The default lease holds only while an election takes less than 3 s (safety.md 12), which
-     * nobody can promise beside other tests. {@code ElectionStallTest} measures that.
+     * nobody can promise beside other tests. Few faults outlast a longer one, so the deep run keeps
+     * the default.
      */
     private static final LabCluster.Layout LAYOUT =
             new LabCluster.Layout(
-                    2, false, LabCluster.Change.NOTHING, Optional.of(Duration.ofSeconds(15)));
+                    2,
+                    false,
+                    LabCluster.Change.NOTHING,
+                    Deep.instead(Optional.of(Duration.ofSeconds(15)), Optional.empty()));
 
     private static final Pattern TELLING = Pattern.compile(" (chaos|api|WARN|ERROR) |[Ll]ease");
     private static final int LINES_TOLD = 40;
@@ -104,7 +108,13 @@ class ChaosTest {
                         .pollInterval(Duration.ofSeconds(1))
                         .untilAsserted(() -> {
                             recorder.flush();
-                            assertThat(Judge.judge(history).violations())
+                            var verdict = Judge.judge(history);
+                            assertThat(verdict.violations())
+                                    .as(
+                                            "%s; %s",
+                                            verdict.doubts(),
+                                            lab.get("/api/v1/vms/twice")
+                                                    .map(view -> view.path("explanation")))
                                     .extracting(Violation::rule)
                                     .contains("one boot at a time", "one is heard at a time");
                         });

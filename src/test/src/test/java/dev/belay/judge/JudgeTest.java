@@ -370,7 +370,7 @@ class JudgeTest {
                 Judge.judge(
                                 history(
                                         """
-                                        1000 api claim vm=db level=RESTART protection=PROTECTED
+                                        1000 api claim vm=db level=RESTART protection=PROTECTED on=alpha
                                         1000 c1 ask id=1 vm=db conn=1 port=7 text=c1-1
                                         1500 c1 got id=1 text=1 c1-1
                                         2000 chaos begin id=1 kind=power on=alpha about=db
@@ -382,22 +382,51 @@ class JudgeTest {
                                         """))
                         .report();
 
-        assertThat(report).anyMatch(line -> line.matches("power +1"));
+        assertThat(report).anyMatch(line -> line.matches("power +1 +0 +0"));
         assertThat(report).anyMatch(line -> line.matches("restart +7.50 +7.50 +7.50"));
     }
 
     @Test
+    void aFaultMeetsTheLevelThatAVmOnItsServerHasThen() {
+        var report =
+                Judge.judge(
+                                history(
+                                        """
+                                        1000 api claim vm=db level=SYSTEM protection=PROTECTED on=alpha
+                                        1000 api claim vm=web level=COMPONENT protection=PROTECTED on=alpha
+                                        2000 chaos begin id=1 kind=cut on=witness about=db
+                                        2000 chaos begin id=2 kind=qemu-killed on=alpha about=db
+                                        2000 chaos begin id=3 kind=stopped on=alpha vm=web
+                                        2000 chaos begin id=4 kind=load about=db
+                                        2000 chaos begin id=5 kind=frozen on=alpha about=db
+                                        2000 chaos refused id=5
+                                        3000 api claim vm=db level=RESTART protection=PROTECTED on=alpha
+                                        4000 chaos begin id=6 kind=power on=alpha about=db\
+                                        """))
+                        .report();
+
+        assertThat(report.stream().map(line -> line.replaceAll(" +", " ")))
+                .contains(
+                        "cut 0 0 0",
+                        "qemu-killed 0 0 1",
+                        "stopped 0 1 0",
+                        "load 0 1 1",
+                        "frozen 0 0 0",
+                        "power 1 1 0");
+    }
+
+    @Test
     void whatALongRunLeftOutIsADoubt() {
-        assertThat(afterwards(3_601_000).doubts()).contains("power never met web");
-        assertThat(afterwards(3_600_000).doubts()).doesNotContain("power never met web");
+        assertThat(afterwards(7_201_000).doubts()).contains("power never met level system");
+        assertThat(afterwards(7_200_000).doubts()).noneMatch(doubt -> doubt.contains("never met"));
     }
 
     private static Judge.Verdict afterwards(int end) {
         return Judge.judge(
                 history(
                         """
-                        1000 api claim vm=db level=RESTART protection=PROTECTED
-                        1000 api claim vm=web level=RESTART protection=PROTECTED
+                        1000 api claim vm=db level=RESTART protection=PROTECTED on=alpha
+                        1000 api claim vm=web level=SYSTEM protection=PROTECTED on=bravo
                         2000 chaos begin id=1 kind=power on=alpha about=db
                         3000 chaos off id=1
                         %d api claim vm=db level=RESTART protection=PROTECTED\

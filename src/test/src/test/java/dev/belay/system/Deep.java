@@ -1,7 +1,5 @@
 package dev.belay.system;
 
-import java.time.Duration;
-
 /** Some tests search at random, and find more the longer they do: {@code ./belay test --deep}. */
 public final class Deep {
     private Deep() {}
@@ -12,7 +10,7 @@ public final class Deep {
      * @param usual in each run of the suite
      * @param deep before a release
      */
-    public static Duration instead(Duration usual, Duration deep) {
+    public static <T> T instead(T usual, T deep) {
         return Boolean.getBoolean("belay.deep") ? deep : usual;
     }
 }
