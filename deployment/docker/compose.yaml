@@ -27,7 +27,7 @@ x-server: &server
     - NET_ADMIN # the VMs' cards, the bridge, and the gate that shuts a VM off when its lease is over
     - NET_RAW # asks whether an uplink leads anywhere, and keeps a connection's packets over a takeover
     - SYS_NICE # load must not look like death: the node outweighs its VMs
-    - SYS_PTRACE # a checkpoint's messages do not wait: lockstep pauses its VM for 40 ms less
+    - SYS_PTRACE # a checkpoint's messages do not wait: lockstep pauses its VM for up to 40 ms less
   devices:
     - /dev/net/tun
   depends_on:

@@ -115,7 +115,7 @@ public final class Leash {
                 var reply = say("hurry");
                 if (!reply.equals(OK)) {
                     log.info(
-                            "Checkpoints take 40 ms longer than they need to, as the leash at {} may not hurry them: {}. A container needs the capability SYS_PTRACE for that",
+                            "Checkpoints take up to 40 ms longer than they need to, as the leash at {} may not hurry them: {}. A container needs the capability SYS_PTRACE for that",
                             socket,
                             reply);
                 }
