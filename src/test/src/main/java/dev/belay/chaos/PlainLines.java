@@ -94,6 +94,6 @@ final class PlainLines implements Language {
 
     @Override
     public Duration boot() {
-        return Duration.ofSeconds(120);
+        return Duration.ofMinutes(5);
     }
 }

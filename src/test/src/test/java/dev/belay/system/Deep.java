@@ -5,7 +5,7 @@ public final class Deep {
     private Deep() {}
 
     /**
-     * How long such a test goes on.
+     * What such a test runs with: how long it goes on, say.
      *
      * @param usual in each run of the suite
      * @param deep before a release
