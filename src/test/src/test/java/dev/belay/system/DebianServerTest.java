@@ -76,7 +76,8 @@ class DebianServerTest {
                                 .at("/0/addresses/0")
                                 .asText())
                 .isEqualTo(server.address());
-        server.run("systemctl mask --now systemd-logind");
+        server.run(
+                "echo HandlePowerKey=ignore >>/etc/systemd/logind.conf; systemctl restart systemd-logind");
         assertThat(server.tell("/stop").status()).isEqualTo(202);
         await().atMost(Cluster.PATIENCE)
                 .until(() -> cluster.vm(server.name()).path("state").asText().equals("Stopped"));
