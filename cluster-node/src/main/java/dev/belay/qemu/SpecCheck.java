@@ -188,6 +188,11 @@ public final class SpecCheck {
             for (var disk : spec.disks()) {
                 look(spec.name(), withFormat(disk), problems, warnings);
             }
+            for (var drive : spec.cdroms()) {
+                drive.image()
+                        .flatMap(path -> images.unfitMedium(drive.name(), path))
+                        .ifPresent(problems::add);
+            }
         }
         return new Fitness(problems, warnings, Map.of());
     }

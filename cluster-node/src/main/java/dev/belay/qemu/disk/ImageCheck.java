@@ -130,6 +130,33 @@ public final class ImageCheck {
         return Optional.empty();
     }
 
+    /** Tells why a file that can be read is of no use in a CD drive; empty: it may be. */
+    public Optional<String> unfitMedium(String drive, String path) {
+        return troubleOfMedium(Path.of(path))
+                .map(why ->
+                        "The medium of the drive '%s', %s, %s".formatted(drive, word(path), why));
+    }
+
+    private Optional<String> troubleOfMedium(Path file) {
+        try {
+            if (!Files.isRegularFile(file)) {
+                return Optional.empty();
+            }
+            if (Files.size(file) == 0) {
+                return Optional.of("is empty. Download or copy it again.");
+            }
+            return switch (ImageContent.of(file)) {
+                case ImageContent.Qcow2 _ ->
+                        Optional.of("is a qcow2 image. Make it a disk of the VM instead.");
+                case ImageContent.Foreign(var what, var remedy) ->
+                        Optional.of("is %s. On this server: %s".formatted(what, remedy));
+                case ImageContent.Other _ -> end.trouble(file, "raw");
+            };
+        } catch (IOException e) {
+            return Optional.of("cannot be read: " + e.getMessage());
+        }
+    }
+
     private static String what(DiskSpec disk, String path) {
         return "The file of the disk '%s', %s,".formatted(disk.name(), word(path));
     }

@@ -11,12 +11,16 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.Tool;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -50,6 +54,24 @@ class RealImageCheckTest {
     void open() {
         settings = QemuLab.settings(dir, "images", "BELAY_QEMU");
         images = new ImageCheck(settings);
+    }
+
+    @Test
+    void aMediumThatIsCutOffOrNoneIsRefused() throws IOException {
+        var medium = ByteBuffer.allocate(DATA).order(ByteOrder.LITTLE_ENDIAN);
+        medium.put(0x8000, "\1CD001".getBytes(StandardCharsets.ISO_8859_1));
+        medium.putInt(0x8000 + 80, DATA / 2048).putShort(0x8000 + 128, (short) 2048);
+
+        assertThat(inDrive(medium.array())).isEmpty();
+        assertThat(inDrive(Arrays.copyOf(medium.array(), DATA / 2))).contains("'cd'", "ends early");
+        assertThat(inDrive(new byte[0])).contains("is empty");
+        assertThat(inDrive(new byte[] {0x1f, (byte) 0x8b, 8})).contains("gunzip");
+        assertThat(inDrive("<html>404".getBytes(StandardCharsets.UTF_8))).contains("a web page");
+    }
+
+    private String inDrive(byte[] content) throws IOException {
+        var file = Files.write(dir.resolve("setup.iso"), content);
+        return images.unfitMedium("cd", file.toString()).orElse("");
     }
 
     /** What becomes of an image when nobody gives its format. */
