@@ -1,5 +1,8 @@
 package dev.belay.replica;
 
+import dev.belay.model.DiskKind;
+import dev.belay.model.VmSpec;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -15,5 +18,19 @@ import java.util.Set;
 public record BackupOrder(String folder, String specification, int keep, Set<String> needed) {
     public BackupOrder {
         needed = Set.copyOf(needed);
+    }
+
+    /** Tells why Belay cannot save such a VM; empty: it can. */
+    public static Optional<String> refusal(VmSpec spec) {
+        return spec.disks().stream()
+                .filter(disk -> disk.writesToPath() && disk.kind() != DiskKind.MIRRORED)
+                .findFirst()
+                .map(disk ->
+                        "The disk '%s' is a file of yours, of which Belay can take no moment. Save it where it lies, while the VM is stopped."
+                                .formatted(disk.name()))
+                .or(() ->
+                        spec.isMirrored()
+                                ? Optional.empty()
+                                : Optional.of("The VM has no mirrored disk to save."));
     }
 }

@@ -47,17 +47,26 @@ final class VmRestoreCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        return vm.target.run(session -> VmCommand.tell(session, create(session)));
+        return vm.target.run(session -> {
+            var answer = create(session, specification());
+            VmCommand.warn(session, answer.body());
+            VmCommand.tell(session, answer);
+        });
     }
 
-    private Answer create(Session session) throws IOException, InterruptedException {
-        var body =
-                new Content(
-                        "application/json", ApiClient.MAPPER.writeValueAsBytes(specification()));
+    private Answer create(Session session, ObjectNode spec)
+            throws IOException, InterruptedException {
+        var body = new Content("application/json", ApiClient.MAPPER.writeValueAsBytes(spec));
         try {
             return session.client().post(noStart ? "/vms?start=false" : "/vms", body);
         } catch (CliException e) {
             var why = String.valueOf(e.getMessage());
+            // An installer that is long gone must not stand between a person and their data.
+            if ((why.contains("cdroms[") || why.contains("medium of the drive")) && eject(spec)) {
+                var answer = create(session, spec);
+                session.err().println("WARNING: Its CD drives are empty now. " + why);
+                return answer;
+            }
             // Belay itself wrote that file, and each version reads what older ones wrote.
             if (why.contains("unknown field") || why.contains("expected one of")) {
                 throw new CliException(
@@ -68,6 +77,18 @@ final class VmRestoreCommand implements Callable<Integer> {
             }
             throw e;
         }
+    }
+
+    /** Returns whether any drive had a medium. */
+    private static boolean eject(ObjectNode spec) {
+        boolean hadOne = false;
+        for (var drive : spec.path("cdroms")) {
+            if (drive instanceof ObjectNode full && full.hasNonNull("image")) {
+                full.remove("image");
+                hadOne = true;
+            }
+        }
+        return hadOne;
     }
 
     private Path file() {

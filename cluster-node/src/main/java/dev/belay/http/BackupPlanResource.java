@@ -11,6 +11,7 @@ import dev.belay.decision.cluster.BackupPlans;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.http.Problem.Code;
 import dev.belay.model.VmName;
+import dev.belay.replica.BackupOrder;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -89,7 +90,18 @@ final class BackupPlanResource {
                         BackupPlanResource::daily);
         var vm = VmResource.name(name);
         return vms.apply(vm)
+                .thenAccept(BackupPlanResource::mustBeSavable)
                 .thenCompose(_ -> carry(caller, new PlanBackups(vm, Optional.of(daily))));
+    }
+
+    private static void mustBeSavable(Present vm) {
+        BackupOrder.refusal(vm.vm().spec())
+                .ifPresent(why -> {
+                    throw new ProblemException(
+                            Problem.Code.CONFLICT,
+                            why + " Nothing was changed.",
+                            "Belay saves VMs whose disks are mirrored.");
+                });
     }
 
     /**

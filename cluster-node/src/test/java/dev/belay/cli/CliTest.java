@@ -192,6 +192,25 @@ class CliTest {
     }
 
     @Test
+    void aMediumThatIsGoneKeepsNoBackupFromBeingRestored() throws IOException {
+        Files.writeString(
+                folder.resolve("vm.json"),
+                "{\"cdroms\": [{\"name\": \"cd\", \"image\": \"drivers\"}],"
+                        + TestNode.spec("web").substring(1));
+
+        assertThat(belay("vm restore " + folder)).isZero();
+        assertThat(err()).contains("WARNING: Its CD drives are empty now", "drivers");
+    }
+
+    @Test
+    void noBackupsArePlannedThatCanNeverBeMade() {
+        belay("vm create -f " + spec);
+
+        assertThat(belay("vm backup web --to /backup --every day")).isEqualTo(1);
+        assertThat(err()).contains("no mirrored disk");
+    }
+
+    @Test
     void monthlyDrillsArePlannedAndEnded() {
         assertThat(belay("drill")).isZero();
         assertThat(out()).startsWith("Belay begins no drills by itself.");
@@ -206,9 +225,13 @@ class CliTest {
     }
 
     @Test
-    void dailyBackupsArePlannedShownAndEnded() {
+    void dailyBackupsArePlannedShownAndEnded() throws IOException {
         assertThat(belay("vm backup web --to /backup --every day")).isEqualTo(1);
-        belay("vm create -f " + spec);
+        var mirrored =
+                Files.writeString(
+                        folder.resolve("mirrored.yaml"),
+                        "{name: web, memoryMiB: 64, disks: [{name: root, kind: mirrored, sizeMiB: 64}]}");
+        assertThat(belay("vm create -f " + mirrored)).isZero();
         assertThat(belay("vm backup web --every day")).isEqualTo(2);
         assertThat(belay("vm backup web --to /backup --every week")).isEqualTo(2);
         assertThat(belay("vm backup web --to /backup --at 04:00")).isEqualTo(2);

@@ -1,7 +1,5 @@
 package dev.belay.qemu.backup;
 
-import dev.belay.model.DiskKind;
-import dev.belay.model.VmSpec;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StepNews;
 import dev.belay.qemu.replica.Replica;
@@ -74,7 +72,10 @@ public final class Backup implements GuestLine {
         var spec = replica.manifest().spec();
         var folder = new BackupFolder(spec.name(), Path.of(order.folder()));
         try {
-            refuseOwnFiles(spec);
+            BackupOrder.refusal(spec)
+                    .ifPresent(why -> {
+                        throw new HypervisorException(why, false);
+                    });
             folder.make();
         } catch (IOException | RuntimeException e) {
             whenOver.run();
@@ -112,22 +113,6 @@ public final class Backup implements GuestLine {
         HeldSnapshot.clearAfter(replica, isBegun);
     }
 
-    private static void refuseOwnFiles(VmSpec spec) {
-        var own =
-                spec.disks().stream()
-                        .filter(disk -> disk.writesToPath() && disk.kind() != DiskKind.MIRRORED)
-                        .findFirst();
-        if (own.isPresent()) {
-            throw new HypervisorException(
-                    "The disk '%s' is a file of yours, of which Belay can take no moment. Save it where it lies, while the VM is stopped."
-                            .formatted(own.get().name()),
-                    false);
-        }
-        if (!spec.isMirrored()) {
-            throw new HypervisorException("The VM has no mirrored disk to save.", false);
-        }
-    }
-
     private void breakOff(String why) {
         fault = why;
         saving.breakOff();
@@ -152,11 +137,19 @@ public final class Backup implements GuestLine {
         } catch (IOException | RuntimeException e) {
             held.end();
             log.warn("The backup of {} failed", replica.right().vm(), e);
-            news.failed(fault.isEmpty() ? String.valueOf(e.getMessage()) : fault);
+            news.failed(fault.isEmpty() ? inWords(e) : fault);
             giveUp();
         } finally {
             news.end();
         }
+    }
+
+    private String inWords(Exception failure) {
+        var why = String.valueOf(failure.getMessage());
+        return why.contains("No space left")
+                ? "There is no room for %s on %s. Make room there, or name another folder: older backups go only when the new one is whole."
+                        .formatted(order.folder(), settings.serverName())
+                : why;
     }
 
     private void giveUp() {

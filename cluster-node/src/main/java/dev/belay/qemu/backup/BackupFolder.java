@@ -3,6 +3,7 @@ package dev.belay.qemu.backup;
 import dev.belay.model.VmName;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -13,6 +14,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /**
  * Where one backup lies. While it is made its folder has another name, so that each that one finds
@@ -88,26 +90,51 @@ record BackupFolder(VmName vm, Path whole) {
         return unfinished().resolve(name + ".qcow2");
     }
 
-    /** From here on it counts as a backup. */
+    /** From here on it counts as a backup, also after a power cut: older ones may go then. */
     void finish(String specification) throws IOException {
         Files.writeString(unfinished().resolve(SPECIFICATION), specification);
+        try (var files = Files.list(unfinished())) {
+            for (var file : files.toList()) {
+                force(file);
+            }
+        }
+        force(unfinished());
         Files.move(unfinished(), whole, StandardCopyOption.ATOMIC_MOVE);
+        force(around());
+    }
+
+    private static void force(Path path) throws IOException {
+        try (var open = FileChannel.open(path)) {
+            open.force(true);
+        }
     }
 
     /**
      * Removes the oldest whole backups of this VM in the same folder, until so many are left.
      *
-     * @param needed folders of which a VM has images: they are passed over
+     * @param needed folders of which a VM has images: they are passed over, by whatever link they
+     *     are named
      */
     void keepOnly(int newest, Set<String> needed) throws IOException {
+        var spared =
+                needed.stream().map(Path::of).map(BackupFolder::real).collect(Collectors.toSet());
         var all =
                 siblings(Pattern.quote(vm.value()) + TIME).stream()
                         .filter(folder -> Files.exists(folder.resolve(SPECIFICATION)))
-                        .filter(folder -> !needed.contains(folder.toString()))
+                        .filter(folder -> !spared.contains(real(folder)))
                         .toList();
         for (var old : all.subList(0, Math.max(0, all.size() - newest))) {
             // Half of one would look whole, if this process ended now.
             remove(Files.move(old, unfinished(old), StandardCopyOption.ATOMIC_MOVE));
+        }
+    }
+
+    private static Path real(Path folder) {
+        try {
+            return folder.toRealPath();
+        } catch (IOException _) {
+            // A VM's image need not be on this server.
+            return folder;
         }
     }
 

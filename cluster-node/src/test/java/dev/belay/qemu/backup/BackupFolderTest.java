@@ -60,6 +60,26 @@ class BackupFolderTest {
     }
 
     @Test
+    void aNeededOneStaysThoughALinkLeadsToIt(@TempDir Path elsewhere) throws IOException {
+        for (int second = 1; second <= 4; second++) {
+            save("web", second);
+        }
+        var link = Files.createSymbolicLink(elsewhere.resolve("backup"), around);
+        var needed =
+                Set.of(
+                        around.resolve("web-20261223-000001").toString(),
+                        link.resolve("web-20261223-000002").toString(),
+                        "/not/on/this/server");
+
+        new BackupFolder(new VmName("web"), link.resolve("web-20261223-000004"))
+                .keepOnly(1, needed);
+
+        assertThat(there())
+                .containsExactly(
+                        "web-20261223-000001", "web-20261223-000002", "web-20261223-000004");
+    }
+
+    @Test
     void whatATryLeftWhoseServerDiedGoesWithTheNextOne() throws IOException {
         var first = folder("web", 1);
         first.make();
