@@ -24,6 +24,7 @@ final class LabDisks {
     private static final String BYTES_PER_INODE = "4194304";
 
     private static final String FILLER = "filler";
+    private static final int FILLINGS = 5;
 
     /** From this exit code on e2fsck could not mend everything. */
     private static final int NOT_MENDED = 4;
@@ -185,10 +186,16 @@ final class LabDisks {
     void fill(String server) {
         var filler = folder(server).resolve(FILLER);
         try {
-            var free = Files.getFileStore(folder(server)).getUsableSpace();
-            // The command ends with an error when the last block is taken.
-            Shell.attempt("", "fallocate", "--length", Long.toString(free), filler.toString());
-            var left = Files.getFileStore(folder(server)).getUsableSpace();
+            var store = Files.getFileStore(folder(server));
+            long length = 0;
+            // The node may free some blocks meanwhile.
+            for (int tries = 0; tries < FILLINGS && store.getUsableSpace() > 0; tries++) {
+                length += store.getUsableSpace();
+                // The command ends with an error when the last block is taken.
+                Shell.attempt(
+                        "", "fallocate", "--length", Long.toString(length), filler.toString());
+            }
+            var left = store.getUsableSpace();
             if (left > 0) {
                 throw new LabException(
                         "the disk of %s still has room for %d bytes".formatted(server, left));

@@ -31,7 +31,13 @@ final class PartFaults {
         }
         broken.note(fault);
         var at = Instant.now();
-        begin(node, fault);
+        try {
+            begin(node, fault);
+        } catch (LabException e) {
+            // Whoever hears that it failed will not mend it.
+            repair(node, List.of(fault.part()));
+            throw e;
+        }
         return at;
     }
 
