@@ -3,6 +3,7 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -45,7 +46,7 @@ class SecureBootTest {
         assertThat(server.tell("/move?to=" + second).status()).isEqualTo(202);
         await().atMost(Cluster.PATIENCE)
                 .until(() ->
-                        Api.text(LAB.lab(), "/api/v1/events?max=1000&name=" + VM)
+                        Files.readString(LAB.lab().log(first))
                                 .contains("its UEFI wrote a variable"));
         assertThat(cluster.server(VM)).isEqualTo(first);
         server.awaitProtected();
