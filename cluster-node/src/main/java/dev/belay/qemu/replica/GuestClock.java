@@ -7,6 +7,7 @@ import java.time.Instant;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * Keeps the clock of a guest right that has a guest agent. A guest's clock stands while QEMU has
@@ -22,8 +23,11 @@ final class GuestClock {
     /** The clock is set when it is so much behind. */
     private static final Duration MOST_BEHIND = Duration.ofMillis(400);
 
-    /** No agent answers while a guest boots, and never where it has none. */
-    private static final Duration LONGEST_PAUSE = Duration.ofMinutes(1);
+    /**
+     * No agent answers while a guest boots, and never where it has none. One that has come up is
+     * not asked for so long, while the clock falls behind.
+     */
+    private static final Duration LONGEST_PAUSE = Duration.ofSeconds(5);
 
     private final Replica replica;
     private final AtomicBoolean kept = new AtomicBoolean();
@@ -35,6 +39,9 @@ final class GuestClock {
 
     /** Whether nobody here knows how right the clock is, as after a move. */
     private boolean unknown = true;
+
+    /** Whether the agent failed the last time, too. Only the clock's own thread uses this. */
+    private boolean failedBefore;
 
     GuestClock(Replica replica) {
         this.replica = replica;
@@ -102,12 +109,15 @@ final class GuestClock {
                 agent.setTime(Instant.now());
             }
             corrected(before);
+            failedBefore = false;
             return true;
         } catch (IOException e) {
-            log.info(
-                    "The clock of {} may be behind, as its guest agent did not set it: {}",
-                    replica.right(),
-                    e.getMessage());
+            log.atLevel(failedBefore ? Level.DEBUG : Level.INFO)
+                    .log(
+                            "The clock of {} may be behind, as its guest agent did not set it: {}",
+                            replica.right(),
+                            e.getMessage());
+            failedBefore = true;
             return false;
         }
     }
