@@ -20,7 +20,12 @@ public final class DurableFile {
         Files.move(
                 staged, path, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         // The new name, too, has to survive a power cut.
-        force(folder, StandardOpenOption.READ);
+        force(folder);
+    }
+
+    /** Returns when a file, or the names in a folder, would outlast a power cut. */
+    public static void force(Path path) throws IOException {
+        force(path, StandardOpenOption.READ);
     }
 
     private static void force(Path path, StandardOpenOption mode) throws IOException {

@@ -3,6 +3,7 @@ package dev.belay.qemu;
 import dev.belay.model.ClusterImage;
 import dev.belay.qemu.disk.ImagePaths;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.replica.DurableFile;
 import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore;
@@ -214,7 +215,7 @@ final class ServerImages implements ImageStore {
         // The same bytes may have lain here before, and been needed by nobody.
         unneeded.remove(paths.file(image));
         Files.move(part, paths.file(image), StandardCopyOption.ATOMIC_MOVE);
-        WrittenImage.force(paths.root());
+        DurableFile.force(paths.root());
         lacking.put(image.reference(), "");
     }
 
@@ -247,7 +248,7 @@ final class ServerImages implements ImageStore {
                 log.info("the image {} of an earlier cluster is in {} now", name, aside);
             }
         }
-        WrittenImage.force(paths.root());
+        DurableFile.force(paths.root());
     }
 
     private List<Path> files() throws IOException {

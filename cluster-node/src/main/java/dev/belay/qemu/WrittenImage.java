@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.replica.DurableFile;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -63,7 +64,7 @@ record WrittenImage(long bytes, String sum) {
 
     /** Reads a file that another program has written, and returns when all of it is on the disk. */
     static WrittenImage of(Path file) throws IOException {
-        force(file);
+        DurableFile.force(file);
         var sum = sha256();
         long bytes = 0;
         try (var in = Files.newInputStream(file)) {
@@ -74,13 +75,6 @@ record WrittenImage(long bytes, String sum) {
             }
         }
         return new WrittenImage(bytes, HexFormat.of().formatHex(sum.digest()));
-    }
-
-    /** A folder, too, so that the names in it outlast a power cut. */
-    static void force(Path path) throws IOException {
-        try (var open = FileChannel.open(path, StandardOpenOption.READ)) {
-            open.force(true);
-        }
     }
 
     private static MessageDigest sha256() {

@@ -1,9 +1,9 @@
 package dev.belay.qemu.backup;
 
 import dev.belay.model.VmName;
+import dev.belay.replica.DurableFile;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -95,18 +95,12 @@ record BackupFolder(VmName vm, Path whole) {
         Files.writeString(unfinished().resolve(SPECIFICATION), specification);
         try (var files = Files.list(unfinished())) {
             for (var file : files.toList()) {
-                force(file);
+                DurableFile.force(file);
             }
         }
-        force(unfinished());
+        DurableFile.force(unfinished());
         Files.move(unfinished(), whole, StandardCopyOption.ATOMIC_MOVE);
-        force(around());
-    }
-
-    private static void force(Path path) throws IOException {
-        try (var open = FileChannel.open(path)) {
-            open.force(true);
-        }
+        DurableFile.force(around());
     }
 
     /**
