@@ -16,7 +16,7 @@ import java.util.TreeMap;
  */
 record Report(Matrix tried, Map<String, List<Long>> silences, Duration length) {
     /** A run of this length has had the time for everything. */
-    private static final Duration LONG = Duration.ofHours(2);
+    private static final Duration LONG = Duration.ofHours(1);
 
     /** What a fault does shows within this time after it was mended. */
     private static final long AFTERMATH = Duration.ofSeconds(10).toNanos();

@@ -417,8 +417,8 @@ class JudgeTest {
 
     @Test
     void whatALongRunLeftOutIsADoubt() {
-        assertThat(afterwards(7_201_000).doubts()).contains("power never met level system");
-        assertThat(afterwards(7_200_000).doubts()).noneMatch(doubt -> doubt.contains("never met"));
+        assertThat(afterwards(3_601_000).doubts()).contains("power never met level system");
+        assertThat(afterwards(3_600_000).doubts()).noneMatch(doubt -> doubt.contains("never met"));
     }
 
     private static Judge.Verdict afterwards(int end) {
