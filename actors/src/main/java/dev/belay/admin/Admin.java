@@ -281,6 +281,12 @@ public interface Admin {
      */
     CompletionStage<Optional<LockstepFigures>> lockstep(VmState.Present vm);
 
+    /**
+     * The time that the clock of a VM in lockstep has lost because its guest agent does not set it;
+     * empty when the agent does, or when that is not known soon.
+     */
+    CompletionStage<Optional<Duration>> clockLag(VmState.Present vm);
+
     /** What lockstep costs each VM whose primary runs on this node. */
     List<LockstepFigures> lockstepHere();
 

@@ -65,6 +65,12 @@ public interface ServerLook {
     List<LockstepFigures> lockstep();
 
     /**
+     * How long the clock of a guest here has stood since its agent last set it. It is empty unless
+     * that is a second or more and the agent has failed to mend it; quick, any thread.
+     */
+    Optional<Duration> clockLag(VmName vm);
+
+    /**
      * How long those that {@link PairWork#raise} copies from here will still take until they are
      * whole, as far as that is known; quick, any thread.
      */

@@ -106,6 +106,19 @@ public final class ServerDesk {
      */
     public record Measured(Optional<LockstepFigures> figures) implements Answer {}
 
+    /** Does the guest agent of this VM, which runs here, fail to set its clock? */
+    public record AskClock(VmName vm, ActorRef<ClockTold> replyTo) implements ServerNode.Question {
+        @Override
+        public void answer(Facts facts) {
+            replyTo.tell(new ClockTold(facts.look().clockLag(vm)));
+        }
+    }
+
+    /**
+     * @param lag as of {@link ServerLook#clockLag}
+     */
+    public record ClockTold(Optional<Duration> lag) implements Answer {}
+
     /** What did this VM's guest write last to its console here? */
     public record ReadConsole(VmName vm, ActorRef<ConsoleRead> replyTo)
             implements ServerNode.Question {

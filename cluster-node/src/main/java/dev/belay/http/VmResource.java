@@ -74,18 +74,25 @@ final class VmResource {
         Query.of(request);
         return existing(name(name))
                 .thenCompose(vm ->
-                        admin.lockstep(vm.state())
-                                .thenCombine(
-                                        admin.outlook(List.of(vm.state())),
-                                        (figures, outlook) ->
-                                                Answers.json(
-                                                        200,
-                                                        VmView.of(
-                                                                vm.state(),
-                                                                admin.view().with(outlook),
-                                                                figures,
-                                                                Optional.of(vm.current())),
-                                                        Answers.current(vm.current()))));
+                        measured(vm.state(), vm.current())
+                                .thenApply(view ->
+                                        Answers.json(200, view, Answers.current(vm.current()))));
+    }
+
+    /** A VM with what only its servers know. */
+    private CompletionStage<VmView> measured(Present vm, boolean current) {
+        return admin.lockstep(vm)
+                .thenCombine(
+                        admin.outlook(List.of(vm)),
+                        (figures, outlook) ->
+                                VmView.of(
+                                        vm,
+                                        admin.view().with(outlook),
+                                        figures,
+                                        Optional.of(current)))
+                .thenCombine(
+                        admin.clockLag(vm),
+                        (view, lag) -> lag.map(view::withClockLag).orElse(view));
     }
 
     CompletionStage<HttpResponse> failovers(String name, HttpRequest request) {

@@ -129,6 +129,14 @@ record VmView(
                 List.of());
     }
 
+    /** Its explanation also tells that its guest agent has let its clock lose so much. */
+    VmView withClockLag(Duration lag) {
+        return withExplanation(
+                explanation
+                        + " Its guest agent does not set its clock, which has lost %d s in pauses: see whether qemu-guest-agent runs in the guest."
+                                .formatted(lag.toSeconds()));
+    }
+
     private static VmView absent(VmName name, Absent state, ClusterView view) {
         return new VmView(
                 name,

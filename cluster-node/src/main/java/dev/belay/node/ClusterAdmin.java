@@ -95,6 +95,9 @@ final class ClusterAdmin implements Admin {
     private static final Duration SHOW_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration CHECK_TIMEOUT = Duration.ofSeconds(3);
 
+    /** The cluster's first version whose servers tell of their guests' clocks. */
+    private static final int CLOCK_LAG_SINCE = 2;
+
     /** The cluster's first version whose servers let others in to their guests. */
     private static final int GUEST_LINES_SINCE = 2;
 
@@ -607,11 +610,8 @@ final class ClusterAdmin implements Admin {
 
     @Override
     public CompletionStage<Optional<LockstepFigures>> lockstep(VmState.Present vm) {
-        var node =
-                vm instanceof VmState.Lockstep pair
-                        ? directory.node(pair.primary().server())
-                        : Optional.<Node>empty();
-        if (node.filter(there -> isReachable(there)).isEmpty()) {
+        var node = reachablePrimary(vm);
+        if (node.isEmpty()) {
             return CompletableFuture.completedFuture(Optional.empty());
         }
         return ask(
@@ -621,6 +621,29 @@ final class ClusterAdmin implements Admin {
                         MEASURE_TIMEOUT)
                 .thenApply(ServerDesk.Measured::figures)
                 .exceptionally(_ -> Optional.empty());
+    }
+
+    @Override
+    public CompletionStage<Optional<Duration>> clockLag(VmState.Present vm) {
+        var spec = vm.vm().spec();
+        var node = reachablePrimary(vm);
+        if (node.isEmpty() || !spec.guestAgent() || journal.version() < CLOCK_LAG_SINCE) {
+            return CompletableFuture.completedFuture(Optional.empty());
+        }
+        return ask(
+                        node.get(),
+                        (ActorRef<ServerDesk.ClockTold> replyTo) ->
+                                new ServerDesk.AskClock(spec.name(), replyTo),
+                        MEASURE_TIMEOUT)
+                .thenApply(ServerDesk.ClockTold::lag)
+                .exceptionally(_ -> Optional.empty());
+    }
+
+    /** The server on which a VM in lockstep runs first, if it can be asked. */
+    private Optional<Node> reachablePrimary(VmState.Present vm) {
+        return vm instanceof VmState.Lockstep pair
+                ? directory.node(pair.primary().server()).filter(node -> isReachable(node))
+                : Optional.empty();
     }
 
     @Override

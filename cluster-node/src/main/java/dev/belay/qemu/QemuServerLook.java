@@ -186,15 +186,25 @@ final class QemuServerLook implements ServerLook {
         return VmWork.inBackground(
                 "open the %s of %s".formatted(door.word(), vm),
                 () ->
-                        shared.replicas().all().stream()
-                                .filter(replica -> replica.right().vm().equals(vm))
-                                .filter(Replica::leadsGuest)
-                                .findFirst()
+                        leading(vm)
                                 .orElseThrow(() ->
                                         new HypervisorException(
                                                 "VM '%s' does not run yet".formatted(vm), false))
                                 .doors()
                                 .open(door));
+    }
+
+    /** The replica here in which the VM's guest lives. */
+    private Optional<Replica> leading(VmName vm) {
+        return shared.replicas().all().stream()
+                .filter(replica -> replica.right().vm().equals(vm))
+                .filter(Replica::leadsGuest)
+                .findFirst();
+    }
+
+    @Override
+    public Optional<Duration> clockLag(VmName vm) {
+        return leading(vm).flatMap(Replica::clockLag);
     }
 
     @Override

@@ -137,6 +137,8 @@ public final class FakeAdmin implements Admin {
     /** What every guest wrote. */
     public volatile Optional<String> console = Optional.empty();
 
+    public volatile Optional<Duration> clockLag = Optional.empty();
+
     public volatile Optional<Duration> witnessAhead = Optional.empty();
     public volatile Optional<Boolean> witnessOpen = Optional.empty();
     volatile ClusterState cluster = ClusterState.NEW;
@@ -686,6 +688,11 @@ public final class FakeAdmin implements Admin {
                 vm instanceof VmState.Lockstep pair
                         ? Optional.of(figures(pair.vm().spec().name()))
                         : Optional.empty());
+    }
+
+    @Override
+    public CompletionStage<Optional<Duration>> clockLag(VmState.Present vm) {
+        return CompletableFuture.completedFuture(clockLag);
     }
 
     @Override

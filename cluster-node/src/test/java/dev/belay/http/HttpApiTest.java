@@ -305,6 +305,19 @@ class HttpApiTest {
     }
 
     @Test
+    void aGuestAgentThatDoesNotSetTheClockIsToldOf() {
+        node.create("web");
+        var usual = node.get("/api/v1/vms/web").body().path("explanation").asText();
+        assertThat(usual).doesNotContain("clock");
+
+        node.admin.clockLag = Optional.of(Duration.ofMillis(12_500));
+
+        assertThat(node.get("/api/v1/vms/web").body().path("explanation").asText())
+                .startsWith(usual)
+                .contains("lost 12 s", "qemu-guest-agent");
+    }
+
+    @Test
     void serversAndWitnessesAreShown() {
         var all = node.get("/api/v1/servers").body();
 

@@ -4,6 +4,7 @@ import dev.belay.qemu.host.Waiting;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,6 +30,9 @@ final class GuestClock {
      */
     private static final Duration LONGEST_PAUSE = Duration.ofSeconds(5);
 
+    /** People are told of a clock that has lost so much. */
+    private static final Duration WORTH_TELLING = Duration.ofSeconds(1);
+
     private final Replica replica;
     private final AtomicBoolean kept = new AtomicBoolean();
 
@@ -40,8 +44,8 @@ final class GuestClock {
     /** Whether nobody here knows how right the clock is, as after a move. */
     private boolean unknown = true;
 
-    /** Whether the agent failed the last time, too. Only the clock's own thread uses this. */
-    private boolean failedBefore;
+    /** Whether the agent failed the last time that it was asked. */
+    private volatile boolean failedBefore;
 
     GuestClock(Replica replica) {
         this.replica = replica;
@@ -54,6 +58,14 @@ final class GuestClock {
             behindNanos += now - stoppedAt;
             stoppedAt = 0;
         }
+    }
+
+    /** As of {@link dev.belay.replica.ServerLook#clockLag}. */
+    Optional<Duration> lag() {
+        var lag = Duration.ofNanos(behindNow());
+        return failedBefore && lag.compareTo(WORTH_TELLING) >= 0
+                ? Optional.of(lag)
+                : Optional.empty();
     }
 
     /** Looks after the clock from here on, until the replica has ended. Returns at once. */

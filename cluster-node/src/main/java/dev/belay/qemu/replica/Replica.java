@@ -132,6 +132,11 @@ public final class Replica {
         return isRunning() && !isHolder() && !(pairRole instanceof PairRole.Secondary);
     }
 
+    /** As of {@link dev.belay.replica.ServerLook#clockLag}. */
+    public Optional<Duration> clockLag() {
+        return clock.lag();
+    }
+
     public boolean isRunning() {
         return phase.get() == Phase.RUNNING;
     }

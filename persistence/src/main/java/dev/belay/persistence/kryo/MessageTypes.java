@@ -121,8 +121,12 @@ public final class MessageTypes implements KryoTypes {
         registry.message(601, "node.ListImages", ServerDesk.ListImages.class);
         registry.message(602, "node.ImagesListed", ServerDesk.ImagesListed.class);
         registry.message(603, "node.OpenImage", ServerDesk.OpenImage.class);
+        registry.message(604, "node.AskClock", ServerDesk.AskClock.class);
+        registry.message(605, "node.ClockTold", ServerDesk.ClockTold.class);
         registry.since(
                 2,
+                ServerDesk.AskClock.class,
+                ServerDesk.ClockTold.class,
                 ServerDesk.ListImages.class,
                 ServerDesk.ImagesListed.class,
                 ServerDesk.OpenImage.class,

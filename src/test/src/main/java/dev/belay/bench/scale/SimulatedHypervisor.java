@@ -122,6 +122,11 @@ final class SimulatedHypervisor implements Replicas, ServerLook {
     }
 
     @Override
+    public Optional<Duration> clockLag(VmName vm) {
+        return Optional.empty();
+    }
+
+    @Override
     public Map<VmName, Duration> copies() {
         return Map.of();
     }
