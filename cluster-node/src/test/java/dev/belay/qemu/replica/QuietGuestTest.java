@@ -3,22 +3,10 @@ package dev.belay.qemu.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.replica.HypervisorException;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.net.StandardProtocolFamily;
-import java.net.UnixDomainSocketAddress;
-import java.nio.ByteBuffer;
-import java.nio.channels.Channels;
-import java.nio.channels.ServerSocketChannel;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -31,7 +19,6 @@ import org.junit.jupiter.api.io.TempDir;
 class QuietGuestTest {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
     private static final Duration LONG = Duration.ofMinutes(10);
-    private static final ObjectMapper JSON = new ObjectMapper();
 
     @TempDir
     @SuppressWarnings("NullAway.Init")
@@ -44,21 +31,14 @@ class QuietGuestTest {
     private Process idle;
 
     @SuppressWarnings("NullAway.Init")
-    private ServerSocketChannel agent;
-
-    private final List<String> orders = new CopyOnWriteArrayList<>();
-    private volatile boolean isFrozen;
-    private volatile boolean refuses;
-    private volatile boolean refusesToThaw;
+    private PlayedAgent agent;
 
     @BeforeEach
     void begin() throws IOException {
         var found = new FoundReplica(dir);
         idle = new ProcessBuilder("sleep", "1000").start();
         replica = found.replica(idle.pid(), true);
-        agent = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
-        agent.bind(UnixDomainSocketAddress.of(found.files().agent()));
-        Thread.ofPlatform().daemon().start(this::serve);
+        agent = new PlayedAgent(found.files().agent());
     }
 
     @AfterEach
@@ -71,11 +51,11 @@ class QuietGuestTest {
     @Test
     void theyAreThawedWhenNobodyNeedsThatAnyMore() throws IOException {
         var quiet = QuietGuest.of(replica, LONG, LONG);
-        assertThat(isFrozen).isTrue();
+        assertThat(agent.isFrozen).isTrue();
         assertThatThrownBy(() -> QuietGuest.of(replica, LONG, LONG))
                 .isInstanceOf(HypervisorException.class)
                 .hasMessageContaining("another backup");
-        assertThat(isFrozen).as("another try thaws nothing").isTrue();
+        assertThat(agent.isFrozen).as("another try thaws nothing").isTrue();
 
         quiet.close();
 
@@ -99,19 +79,21 @@ class QuietGuestTest {
     /** Some of them may be frozen all the same. */
     @Test
     void theyAreThawedWhenTheAgentRefuses() {
-        refuses = true;
+        agent.refusesToFreeze = true;
 
         assertThatThrownBy(() -> QuietGuest.of(replica, LONG, LONG))
                 .hasMessageContaining("it refuses");
 
-        Awaitility.await().atMost(PATIENCE).until(() -> orders.contains("guest-fsfreeze-thaw"));
+        Awaitility.await()
+                .atMost(PATIENCE)
+                .until(() -> agent.orders.contains("guest-fsfreeze-thaw"));
     }
 
     /** On some systems the agent may do neither. */
     @Test
     void anAgentThatRefusesBothIsNotAskedForEver() {
-        refuses = true;
-        refusesToThaw = true;
+        agent.refusesToFreeze = true;
+        agent.refusesToThaw = true;
 
         assertThatThrownBy(() -> QuietGuest.of(replica, LONG, LONG))
                 .hasMessageContaining("it refuses");
@@ -122,7 +104,7 @@ class QuietGuestTest {
     /** Or the guest has come from another server meanwhile. */
     @Test
     void whatADeadProcessOfTheNodeLeftFrozenIsThawed() {
-        isFrozen = true;
+        agent.isFrozen = true;
 
         new GuestClock(replica).keep();
 
@@ -136,55 +118,12 @@ class QuietGuestTest {
 
             Awaitility.await()
                     .atMost(PATIENCE)
-                    .until(() -> orders.contains("guest-fsfreeze-status"));
-            assertThat(orders).doesNotContain("guest-fsfreeze-thaw");
+                    .until(() -> agent.orders.contains("guest-fsfreeze-status"));
+            assertThat(agent.orders).doesNotContain("guest-fsfreeze-thaw");
         }
     }
 
     private void awaitThawed() {
-        Awaitility.await().atMost(PATIENCE).until(() -> !isFrozen);
-    }
-
-    private void serve() {
-        try {
-            while (true) {
-                try (var talk = agent.accept();
-                        var lines =
-                                new BufferedReader(
-                                        new InputStreamReader(
-                                                Channels.newInputStream(talk),
-                                                StandardCharsets.UTF_8))) {
-                    for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-                        var reply = answer(JSON.readTree(line)) + "\n";
-                        talk.write(ByteBuffer.wrap(reply.getBytes(StandardCharsets.UTF_8)));
-                    }
-                }
-            }
-        } catch (IOException e) {
-            assertThat(agent.isOpen()).as("%s", e).isFalse();
-        }
-    }
-
-    private String answer(JsonNode order) {
-        var command = order.path("execute").asText();
-        orders.add(command);
-        return switch (command) {
-            case "guest-sync" -> "{\"return\": %d}".formatted(order.at("/arguments/id").asLong());
-            case "guest-fsfreeze-freeze" -> {
-                isFrozen = !refuses;
-                yield refuses ? "{\"error\": {\"desc\": \"no such disk\"}}" : "{\"return\": 1}";
-            }
-            case "guest-fsfreeze-thaw" -> {
-                if (refusesToThaw) {
-                    yield "{\"error\": {\"desc\": \"disabled\"}}";
-                }
-                isFrozen = false;
-                yield "{\"return\": 1}";
-            }
-            case "guest-fsfreeze-status" ->
-                    "{\"return\": \"%s\"}".formatted(isFrozen ? "frozen" : "thawed");
-            case "guest-get-time", "guest-set-time" -> "{\"return\": 1}";
-            default -> "{\"error\": {\"desc\": \"what?\"}}";
-        };
+        Awaitility.await().atMost(PATIENCE).until(() -> !agent.isFrozen);
     }
 }
