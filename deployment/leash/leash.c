@@ -59,6 +59,8 @@ static bool pausable;
 static bool still; // PAUSED, and the kernel has said that it stands
 static int strikes; // so often it went on without our word
 static int64_t still_by; // it is killed if it does not stand by then
+static bool favoured; // it has the greatest weight until it stands
+static int usual_nice; // what it had before
 static pid_t child;
 static unsigned long long child_start;
 static bool armed = true;
@@ -119,18 +121,29 @@ static bool stands(void) {
     return waitid(P_PID, child, &seen, WSTOPPED | WNOHANG | WNOWAIT) == 0 && seen.si_pid == child;
 }
 
+// Each thread needs a processor for a moment to stop. On an overloaded machine it would wait for that longer than it
+// may, and be killed. Best effort.
+static void favour_child(bool favour) {
+    if (favour == favoured) return;
+    if (favour) usual_nice = getpriority(PRIO_PROCESS, child);
+    setpriority(PRIO_PGRP, child, favour ? PRIO_MIN : usual_nice);
+    favoured = favour;
+}
+
 static void stop_child(void) {
     still = false;
     still_by = now() + kill_budget / 2;
     if (still_by < deadline - kill_budget) still_by = deadline - kill_budget;
     set_timer();
     kill(child, SIGSTOP);
+    favour_child(true);
 }
 
 // Whoever ends a system in order has every process go on first, this one, too.
 static void hold_still(void) {
     if (stands()) {
         still = true;
+        favour_child(false);
         return;
     }
     if (still) {
@@ -292,6 +305,7 @@ static const char *wake(const char *text) {
     deadline = wanted;
     state = RUNNING;
     set_timer();
+    favour_child(false);
     kill(child, SIGCONT);
     return "ok";
 }

@@ -122,6 +122,32 @@ what_may_be_paused_is_paused() {
   check "and is" soon recorded signalled:9
 }
 
+# A lease often runs out because the machine is overloaded. A program stands only once it has had a processor.
+a_starved_one_is_paused_and_not_killed() {
+  [ "$(nice -n -1 nice 2>/dev/null)" != "$(nice)" ] || return 0 # only root may give a program more of the processor
+  # shellcheck disable=SC2016 # Perl's variables
+  local crowd='$| = 1; my $program = $$;
+    for (1 .. 32) { next if fork; setpgrp; 1 while getppid == $program; exit }
+    print "crowded\n"; 1 while 1'
+  local processor
+  processor=$(sed -n 's/^Cpus_allowed_list:[^0-9]*\([0-9]*\).*/\1/p' /proc/self/status)
+  flags=(--kill-budget 500)
+  hold 60000 taskset --cpu-list "$processor" perl -e "$crowd"
+  flags=()
+  is_nice() { [ "$(cut -d ' ' -f 19 "/proc/$(value child)/stat")" = "$1" ]; }
+  is_decided() { paused || ended; }
+  check "others take its processor" soon grep -q crowded "$lab/$count.log"
+  renice --priority 19 --pid "$(value child)" >"$lab/answer"
+  check "it may be paused" says ok pausable
+  due_in 1800
+  check "its deadline comes" soon is_decided
+  check "it stands" paused
+  check "it has its old weight again" soon is_nice 19
+  renice --priority 0 --pid "$(value child)" >"$lab/answer"
+  check "it can be killed" says ok kill
+  check "and is" soon ended
+}
+
 whoever_lets_it_go_on_is_overruled() {
   hold 60000 sleep 60
   check "it may be paused" says ok pausable
@@ -310,6 +336,7 @@ its_messages_do_not_wait() {
 }
 
 for promise in its_messages_do_not_wait the_deadline_kills what_may_be_paused_is_paused whoever_lets_it_go_on_is_overruled \
+  a_starved_one_is_paused_and_not_killed \
   a_paused_one_dies_with_its_leash it_can_be_paused_long_before_its_deadline what_may_not_be_paused_any_more_is_killed extending_keeps_alive \
   extending_too_late_is_refused losing_the_leash_kills commands_end_it the_end_is_recorded disarmed_it_waits status_is_told starting_badly_is_reported \
   the_group_goes_along nothing_is_inherited the_lifeline_is_refused_when_nothing_is_left; do
