@@ -7,13 +7,17 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Notes which parts of a node are broken, each in a file of the node's folder: a power cut mends
  * none.
  */
 final class BrokenParts {
+    private static final Map<Path, Object> MONITORS = new ConcurrentHashMap<>();
+
     private final Path folder;
 
     BrokenParts(Path folder) {
@@ -22,6 +26,14 @@ final class BrokenParts {
 
     private Path file(Part part) {
         return folder.resolve("broken-" + part.word());
+    }
+
+    /**
+     * A thread holds this while it breaks or mends the part. Two that mend one disk at once would
+     * check and mount it under each other's hands.
+     */
+    Object monitor(Part part) {
+        return MONITORS.computeIfAbsent(file(part), _ -> new Object());
     }
 
     Optional<PartFault> of(Part part) {

@@ -2,6 +2,7 @@ package dev.belay.lab;
 
 import dev.belay.lab.PartFault.Part;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 
 /** Breaks single parts of a lab's nodes, and mends them. */
@@ -20,6 +21,12 @@ final class PartFaults {
     Instant fail(String node, PartFault fault) {
         lab.requirePower(node);
         var broken = lab.broken(node);
+        synchronized (broken.monitor(fault.part())) {
+            return fail(node, fault, broken);
+        }
+    }
+
+    private Instant fail(String node, PartFault fault, BrokenParts broken) {
         broken.of(fault.part())
                 .ifPresent(before -> {
                     throw new LabException(
@@ -57,12 +64,18 @@ final class PartFaults {
      */
     List<PartFault> repair(String node, List<Part> parts) {
         var broken = lab.broken(lab.state().node(node).name());
-        var found = parts.stream().flatMap(part -> broken.of(part).stream()).toList();
-        for (var fault : found) {
-            end(node, fault);
-            broken.forget(fault.part());
+        var found = new ArrayList<PartFault>();
+        for (var part : parts) {
+            synchronized (broken.monitor(part)) {
+                var fault = broken.of(part);
+                if (fault.isPresent()) {
+                    end(node, fault.get());
+                    broken.forget(part);
+                    found.add(fault.get());
+                }
+            }
         }
-        return found;
+        return List.copyOf(found);
     }
 
     private void end(String node, PartFault fault) {
@@ -87,11 +100,18 @@ final class PartFaults {
 
     /** Breaks again what was broken before the power cut, and what that has mended. */
     void outlastPowerCut(String node) {
-        for (var fault : lab.broken(node).all()) {
-            switch (fault) {
-                case DISK_HANG, UPLINK_CARRIER, UPLINK_SILENT -> begin(node, fault);
-                case DISK_ERROR, DISK_FULL, DISK_READ_ONLY -> {}
+        var broken = lab.broken(node);
+        for (var part : Part.values()) {
+            synchronized (broken.monitor(part)) {
+                broken.of(part).ifPresent(fault -> outlastPowerCut(node, fault));
             }
+        }
+    }
+
+    private void outlastPowerCut(String node, PartFault fault) {
+        switch (fault) {
+            case DISK_HANG, UPLINK_CARRIER, UPLINK_SILENT -> begin(node, fault);
+            case DISK_ERROR, DISK_FULL, DISK_READ_ONLY -> {}
         }
     }
 }

@@ -141,6 +141,42 @@ class PartFaultTest extends StandInLabs {
         }
     }
 
+    /** In chaos a disk's fault may end just when its server is to lose its power. */
+    @Test
+    void ofTwoWhoRepairADiskAtOnceOneDoesIt() throws IOException {
+        try (var lab = Lab.up(options(NAME))) {
+            try (var disk = open(lab)) {
+                write(disk, 0, 'a');
+                disk.force(true);
+            }
+            lab.fail("alpha", PartFault.DISK_READ_ONLY);
+
+            var other =
+                    CompletableFuture.supplyAsync(
+                            () -> lab.repair("alpha", Part.DISK), PartFaultTest::start);
+            var repaired = new ArrayList<>(lab.repair("alpha", Part.DISK));
+            repaired.addAll(other.join());
+
+            assertThat(repaired).containsExactly(PartFault.DISK_READ_ONLY);
+            assertThat(inNode(lab, "head -c 1 " + file(lab))).isEqualTo("a");
+        }
+    }
+
+    /** Chaos does not mend a fault that was refused. */
+    @Test
+    void aFaultThatCouldNotBeMadeLeavesNothingBroken() throws IOException {
+        try (var lab = Lab.up(options(NAME))) {
+            // The file that fills the disk cannot be made where a folder has its name.
+            var filler = Files.createDirectory(lab.disks("alpha").resolve("filler"));
+
+            assertThatThrownBy(() -> lab.fail("alpha", PartFault.DISK_FULL))
+                    .hasMessageContaining("still has room");
+
+            assertThat(filler).doesNotExist();
+            assertThat(lab.status().nodes().getFirst().broken()).isEmpty();
+        }
+    }
+
     @Test
     void aNodeWithoutVmsHasNoDiskForThem() {
         try (var lab = Lab.up(options(NAME))) {
