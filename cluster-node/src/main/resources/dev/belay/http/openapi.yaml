@@ -1383,7 +1383,7 @@ components:
         turn: {type: integer, format: int32, nullable: true, description: "while Starting, if it waits for its turn: its place in its server's queue, from 1"}
         lockstep: {allOf: [{$ref: '#/components/schemas/Lockstep'}], description: 'while Lockstep, of one VM only: what it costs'}
         epoch: {type: integer, format: int64, description: grows by one whenever the right to run the VM moves}
-        explanation: {type: string, description: 'where it stands, why, and what you can do'}
+        explanation: {type: string, description: 'where it stands, why, and what you can do; for a single VM also that its guest agent does not set its clock'}
         trouble: {type: string, nullable: true, description: 'what is wrong with it or its guest, also while it runs, or why it ended; null: nothing'}
         current: {type: boolean, nullable: true, description: 'of one VM: whether what decides for it said so. In a list false if its server does not answer, else null'}
         address: {type: string, nullable: true}

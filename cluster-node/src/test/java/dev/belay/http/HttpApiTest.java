@@ -314,7 +314,7 @@ class HttpApiTest {
 
         assertThat(node.get("/api/v1/vms/web").body().path("explanation").asText())
                 .startsWith(usual)
-                .contains("lost 12 s", "qemu-guest-agent");
+                .contains("lost at least 12 s", "qemu-guest-agent");
     }
 
     @Test

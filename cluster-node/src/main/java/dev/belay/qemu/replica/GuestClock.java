@@ -57,6 +57,9 @@ final class GuestClock {
         } else if (name.equals("RESUME") && stoppedAt != 0) {
             behindNanos += now - stoppedAt;
             stoppedAt = 0;
+        } else if (name.equals("RESET")) {
+            // A guest that boots takes its time from its server.
+            behindNanos = 0;
         }
     }
 
@@ -89,9 +92,13 @@ final class GuestClock {
         }
     }
 
-    /** The clock is that of the guest on another server, until this one takes over. */
-    private synchronized void followed() {
+    /**
+     * The clock is that of the guest on another server, until this one takes over. That server
+     * makes up for the pauses.
+     */
+    synchronized void followed() {
         unknown = true;
+        behindNanos = 0;
     }
 
     private synchronized boolean isDue() {

@@ -93,6 +93,23 @@ class GuestClockTest {
     }
 
     @Test
+    void pausesOfASecondCopyOrOfAnEarlierBootDoNotCount() {
+        agent.refusesToSetTime = true;
+        clock.keep();
+        until(() -> asked("guest-set-time") >= 2);
+
+        pause(Duration.ofHours(1));
+        clock.followed();
+        pause(Duration.ofSeconds(2));
+
+        assertThat(clock.lag()).contains(Duration.ofSeconds(2));
+
+        clock.onEvent("RESET", System.nanoTime());
+
+        assertThat(clock.lag()).isEmpty();
+    }
+
+    @Test
     void aPauseIsNotToldBeforeTheAgentWasAsked() {
         pause(Duration.ofSeconds(10));
 
