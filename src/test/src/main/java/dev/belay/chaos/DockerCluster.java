@@ -22,17 +22,11 @@ import org.jspecify.annotations.Nullable;
 
 /** The cluster of {@code deployment/docker/compose.yaml}, brought up for this, with three VMs. */
 final class DockerCluster implements TestedCluster {
-    private static final String COMPOSE =
-            Path.of(System.getProperty("belay.root", "."), "deployment/docker/compose.yaml")
-                    .toString();
     private static final Duration PATIENCE = Duration.ofSeconds(180);
-
-    /** More than the compose file allows a server for its goodbye. */
-    private static final Duration LONGEST = Duration.ofMinutes(5);
 
     private static final List<String> SERVERS = List.of("alpha", "bravo");
     private static final List<String> NODES = List.of("alpha", "bravo", "witness");
-    private static final String CONTAINER = "belay-";
+    private static final String CONTAINER = ContainerFaults.PREFIX;
 
     /**
      * The way into the containers is from this machine: what runs in them may do less than root
@@ -47,10 +41,6 @@ final class DockerCluster implements TestedCluster {
                                     + CONTAINER
                                     + "$0) --mount --net --pid bash -s",
                             "{}"));
-
-    /** The faults that containers can have beside those that scripts make. */
-    private static final Set<FaultKind> OF_CONTAINERS =
-            EnumSet.of(FaultKind.POWER, FaultKind.REBOOTED, FaultKind.FROZEN);
 
     /** The VMs, one for each level. */
     private enum Vm {
@@ -88,12 +78,14 @@ final class DockerCluster implements TestedCluster {
         }
     }
 
+    private final Compose compose;
     private final RunningCluster running;
 
     /** The first process of each server's container, as clients ask for it all the time. */
     private final Map<String, ProcessHandle> processes = new ConcurrentHashMap<>();
 
-    private DockerCluster(RunningCluster running) {
+    private DockerCluster(Compose compose, RunningCluster running) {
+        this.compose = compose;
         this.running = running;
     }
 
@@ -104,15 +96,16 @@ final class DockerCluster implements TestedCluster {
         if (!docker("ps", "--all", "--quiet", "--filter", "name=^/" + CONTAINER).isBlank()) {
             throw new LabException(
                     "there are containers of Belay already. Take them down first (docker compose -f %s down), or name your own VMs there with --api and --vms"
-                            .formatted(COMPOSE));
+                            .formatted(Compose.FILE));
         }
         if (docker("image", "ls", "--quiet", "belay:latest").isBlank()) {
             throw new LabException(
                     "there is no image belay:latest. Make it first: ./belay package --only image");
         }
-        progress.say("starting the containers of " + COMPOSE);
+        var compose = Compose.find();
+        progress.say("starting the containers of " + Compose.FILE);
         try {
-            compose("up", "--detach");
+            compose.run("up", "--detach");
             progress.say("waiting until the cluster is ready");
             await("the cluster to be ready", () -> isReady());
             var api = ClusterApi.of(apis(), token());
@@ -122,9 +115,10 @@ final class DockerCluster implements TestedCluster {
             }
             var vms = List.of(Vm.values()).stream().map(vm -> vm.word).toList();
             return new DockerCluster(
+                    compose,
                     RunningCluster.of(api, new Permission(vms, NODES, Optional.of(REACH))));
         } catch (RuntimeException e) {
-            compose("down", "--volumes");
+            compose.run("down", "--volumes");
             throw e;
         }
     }
@@ -151,29 +145,7 @@ final class DockerCluster implements TestedCluster {
     private static String docker(String... words) {
         var command = new ArrayList<>(List.of("docker"));
         command.addAll(List.of(words));
-        return Reach.run(command, "", LONGEST);
-    }
-
-    /** Runs Docker Compose, which some systems have as a program of its own. */
-    private static void compose(String... words) {
-        var command =
-                new ArrayList<>(
-                        isThere("docker", "compose", "version")
-                                ? List.of("docker", "compose")
-                                : List.of("docker-compose"));
-        // The project has volumes of its own: those of a cluster that is down are somebody's.
-        command.addAll(List.of("--project-name", "belay-chaos", "--file", COMPOSE));
-        command.addAll(List.of(words));
-        Reach.run(command, "", LONGEST);
-    }
-
-    private static boolean isThere(String... command) {
-        try {
-            Reach.run(List.of(command), "", LONGEST);
-            return true;
-        } catch (LabException e) {
-            return false;
-        }
+        return Reach.run(command, "", Compose.LONGEST);
     }
 
     private static void await(String what, Patience.Condition condition) {
@@ -211,7 +183,7 @@ final class DockerCluster implements TestedCluster {
     @Override
     public Set<FaultKind> faults() {
         var all = EnumSet.copyOf(running.faults());
-        all.addAll(OF_CONTAINERS);
+        all.addAll(ContainerFaults.OWN);
         return all;
     }
 
@@ -222,40 +194,18 @@ final class DockerCluster implements TestedCluster {
 
     @Override
     public Mending fail(FaultKind kind, String vm, String node) {
-        var container = CONTAINER + node;
-        return switch (kind) {
-            case POWER -> {
-                docker("kill", container);
-                yield () -> docker("start", container);
-            }
-            case REBOOTED -> {
-                docker("stop", container);
-                yield () -> docker("start", container);
-            }
-            case FROZEN -> {
-                docker("pause", container);
-                yield () -> unpause(container);
-            }
-            default ->
-                    new MachineFaults(REACH)
-                            .begin(kind, vm, node)
-                            .orElseThrow(() -> new LabException(kind.word() + " cannot be made"));
-        };
-    }
-
-    /**
-     * Lets a container go on. If the fence agent killed it meanwhile, it is not paused any more.
-     */
-    private static void unpause(String container) {
-        if (docker("inspect", "--format", "{{.State.Paused}}", container).strip().equals("true")) {
-            docker("unpause", container);
-        }
+        return new ContainerFaults(DockerCluster::docker, REACH).begin(kind, vm, node);
     }
 
     /** Starts all containers, also those that the others have fenced. */
     @Override
     public void startAll() {
         NODES.forEach(node -> docker("start", CONTAINER + node));
+    }
+
+    @Override
+    public Duration lateFencing() {
+        return Duration.ofSeconds(20);
     }
 
     @Override
@@ -291,6 +241,6 @@ final class DockerCluster implements TestedCluster {
     @Override
     public void close() {
         running.close();
-        compose("down", "--volumes");
+        compose.run("down", "--volumes");
     }
 }

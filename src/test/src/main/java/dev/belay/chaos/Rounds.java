@@ -16,6 +16,8 @@ final class Rounds {
     private static final Duration FOR_THE_MOMENT = Duration.ofSeconds(10);
     private static final Duration LASTS = Duration.ofSeconds(6);
 
+    private static final Duration POWER_AGAIN = Duration.ofSeconds(5);
+
     /** Longer than the judge allows, so that it sees what did not come back. */
     private static final Duration MOST_REST = Duration.ofSeconds(160);
 
@@ -155,7 +157,14 @@ final class Rounds {
     private boolean rest() {
         // Two faults at once may have left a node without power.
         cluster.startAll();
-        return patience.await(MOST_REST, () -> claims.areFull(LASTS));
+        var fencing = cluster.lateFencing();
+        for (long left = fencing.dividedBy(POWER_AGAIN); left > 0; left--) {
+            if (patience.await(POWER_AGAIN, () -> claims.areFull(LASTS))) {
+                return true;
+            }
+            cluster.startAll();
+        }
+        return patience.await(MOST_REST.minus(fencing), () -> claims.areFull(LASTS));
     }
 
     private static void join(Thread thread) {

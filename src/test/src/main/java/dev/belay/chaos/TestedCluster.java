@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.lab.LabException;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -86,6 +87,14 @@ interface TestedCluster extends AutoCloseable {
 
     /** Gives every node its power back, whatever happened to it. */
     void startAll();
+
+    /**
+     * For so long after a fault is over, a fence agent may still switch a server off for it. Such a
+     * server gets its power back; one that goes off later stays off, for the judge to see.
+     */
+    default Duration lateFencing() {
+        return Duration.ZERO;
+    }
 
     /**
      * Moves the calling thread into a server's own network, where a copy that is cut off from all
