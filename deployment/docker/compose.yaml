@@ -12,7 +12,7 @@ x-machine: &machine
   # A killed server stays dead until somebody starts it.
   restart: "no"
   cap_drop: [ALL]
-  # At least ten times as much of a busy machine as what else runs there: Docker makes a weight of 1000 to 1400 of it, and
+  # At least ten times as much of a busy machine as other containers get: Docker makes a weight of 1000 to 1400 of it, and
   # others have 100.
   cpu_shares: 26200
   # What a stop waits for: the VMs leave first.
