@@ -19,7 +19,12 @@ public final class Command implements Conversation {
 
     /** Logs in by SSH, and runs one command. */
     public static Command login(DebianGuest guest) {
-        return new Command(ssh("ssh", guest, "root@" + guest.address(), "true"));
+        return asRoot(guest, "true");
+    }
+
+    /** Has root's shell in the guest run this line. */
+    public static Command asRoot(DebianGuest guest, String line) {
+        return new Command(ssh("ssh", guest, "root@" + guest.address(), line));
     }
 
     /** Copies a file by SSH. */

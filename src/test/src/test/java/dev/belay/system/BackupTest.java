@@ -33,8 +33,7 @@ class BackupTest {
     @Test
     void whatWasAcknowledgedBeforeIsInTheBackupAndNothingIsLeftOfAnOldOne(@TempDir Path folder)
             throws Exception {
-        assertThat(Api.call(LAB.lab(), "POST", "/api/v1/cluster/version/finish", "").status())
-                .isEqualTo(200);
+        new Cluster(LAB.lab()).finishUpdate();
         try (var twin = Twin.raise(LAB.lab());
                 var writer = new Chatter(twin.address(), 8)) {
             var server = twin.secondary();

@@ -41,6 +41,12 @@ record Cluster(Lab lab) {
                                 .formatted(before));
     }
 
+    /** Lets the cluster use what this build has new, without the usual wait. */
+    void finishUpdate() {
+        assertThat(Api.call(lab, "POST", "/api/v1/cluster/version/finish", "").status())
+                .isEqualTo(200);
+    }
+
     /** As the API shows it. */
     JsonNode node(String name) {
         return lab.get("/api/v1/servers/" + name).orElseThrow();

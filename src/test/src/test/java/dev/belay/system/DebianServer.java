@@ -22,8 +22,7 @@ record DebianServer(Lab lab, String name, String address) {
 
     /** Returns when it answers. */
     static DebianServer create(Lab lab, String name, String firmware) throws IOException {
-        assertThat(Api.call(lab, "POST", "/api/v1/cluster/version/finish", "").status())
-                .isEqualTo(200);
+        new Cluster(lab).finishUpdate();
         return create(
                 lab,
                 name,

@@ -34,8 +34,7 @@ class FrozenBackupTest {
 
     @Test
     void nothingInItHasToBeMendedAndTheGuestWritesOn(@TempDir Path folder) throws Exception {
-        assertThat(Api.call(LAB.lab(), "POST", "/api/v1/cluster/version/finish", "").status())
-                .isEqualTo(200);
+        new Cluster(LAB.lab()).finishUpdate();
         var guest = DebianGuest.create(LAB.lab(), VM, System.err::println);
 
         var lines = save(folder);

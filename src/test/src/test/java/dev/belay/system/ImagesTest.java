@@ -32,7 +32,7 @@ class ImagesTest {
 
     @Test
     void aVmBootsTheSameImageOnEachServer(@TempDir Path folder) throws IOException {
-        assertThat(call("POST", "/api/v1/cluster/version/finish", "").status()).isEqualTo(200);
+        new Cluster(LAB.lab()).finishUpdate();
         add("boot", disk(folder));
         add("notes", medium(folder));
         await().atMost(Cluster.PATIENCE)

@@ -36,8 +36,7 @@ class InstallerTest {
 
     @Test
     void itAsksForTheLanguageAndAKeyLeadsToTheNextQuestion() throws Exception {
-        assertThat(Api.call(LAB.lab(), "POST", "/api/v1/cluster/version/finish", "").status())
-                .isEqualTo(200);
+        new Cluster(LAB.lab()).finishUpdate();
         var created =
                 Api.call(
                         LAB.lab(),

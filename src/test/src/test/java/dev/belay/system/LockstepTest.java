@@ -124,6 +124,19 @@ class LockstepTest {
                 twin.primary());
     }
 
+    /** Otherwise each checkpoint waits 40 ms for an acknowledgement of TCP. */
+    @Test
+    void noMessageBetweenTheTwoQemusIsHeldBack() {
+        await().atMost(Cluster.PATIENCE)
+                .untilAsserted(() ->
+                        assertThat(twin.qemus())
+                                .hasSize(2)
+                                .allSatisfy(qemu ->
+                                        assertThat(TcpConnections.noDelay(qemu.pid()))
+                                                .as("TCP_NODELAY on %s", qemu.node())
+                                                .containsOnly(true)));
+    }
+
     @Test
     void aQemuThatHangsIsLeftBehind() {
         var primary = twin.primary();

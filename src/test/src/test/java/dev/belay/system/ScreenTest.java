@@ -46,8 +46,7 @@ class ScreenTest {
     @Test
     void aKeyChangesThePictureThroughAnyNodeAndAfterAFailover(@TempDir Path folder)
             throws Exception {
-        assertThat(Api.call(LAB.lab(), "POST", "/api/v1/cluster/version/finish", "").status())
-                .isEqualTo(200);
+        new Cluster(LAB.lab()).finishUpdate();
         var created =
                 Api.call(
                         LAB.lab(),

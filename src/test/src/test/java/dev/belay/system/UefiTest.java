@@ -37,7 +37,7 @@ class UefiTest {
 
     @Test
     void itsShellReadsEachMediumAndGoesOnAfterAFailover(@TempDir Path folder) throws Exception {
-        assertThat(call("POST", "/api/v1/cluster/version/finish", "").status()).isEqualTo(200);
+        new Cluster(LAB.lab()).finishUpdate();
         var created =
                 call(
                         "POST",

@@ -1,0 +1,42 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+
+/** Looks at the TCP connections of another process. */
+final class TcpConnections {
+    /**
+     * The kernel tells a socket's options only to who has it, so this borrows each: the two system
+     * calls are pidfd_open and pidfd_getfd.
+     */
+    private static final String SCRIPT =
+            """
+            use Socket qw(IPPROTO_TCP TCP_NODELAY);
+            my $pid = shift() + 0;
+            my $process = syscall(434, $pid, 0);
+            die "$!" if $process < 0;
+            for (glob "/proc/$pid/fd/*") {
+                next unless readlink =~ /^socket:/;
+                my $copy = syscall(438, $process, (split "/")[-1] + 0, 0);
+                next unless $copy >= 0 and open my $socket, "+<&=", $copy;
+                my $option = getsockopt($socket, IPPROTO_TCP, TCP_NODELAY);
+                print unpack("i", $option), "\\n" if $option and getpeername $socket;
+            }
+            """;
+
+    private TcpConnections() {}
+
+    /** For each connection, whether its small messages leave at once. */
+    static List<Boolean> noDelay(long pid) throws IOException, InterruptedException {
+        var perl =
+                new ProcessBuilder("perl", "-e", SCRIPT, Long.toString(pid))
+                        .redirectErrorStream(true)
+                        .start();
+        var said = new String(perl.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        assertThat(perl.waitFor()).as(said).isZero();
+        return said.lines().map("1"::equals).toList();
+    }
+}
