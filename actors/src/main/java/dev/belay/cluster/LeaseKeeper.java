@@ -4,6 +4,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
@@ -152,6 +153,24 @@ public final class LeaseKeeper implements AutoCloseable {
                     .completeOnTimeout(false, limit.toMillis(), TimeUnit.MILLISECONDS)
                     .join();
         }
+    }
+
+    /**
+     * Asks for the lease now. Ends with the next grant, which shows that this server hears the
+     * quorum, or with false when there is none within the limit.
+     */
+    public CompletionStage<Boolean> renewNow(Duration limit) {
+        if (held.equals(Incarnation.NONE)) {
+            return CompletableFuture.completedFuture(false);
+        }
+        var granted =
+                nextGrant.copy().completeOnTimeout(false, limit.toMillis(), TimeUnit.MILLISECONDS);
+        try {
+            timer.execute(this::renew);
+        } catch (RejectedExecutionException e) {
+            LOG.debug("closed meanwhile", e);
+        }
+        return granted;
     }
 
     private void renew() {

@@ -49,6 +49,12 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
      */
     private static final int UNTIL_FIRST_WORD = 15;
 
+    /**
+     * A half whose server does not hear the quorum either holds its claim back for so many times
+     * that silence. The other half has missed it by then, and has claimed first.
+     */
+    private static final int UNTIL_CLAIM_OF_THE_DEAF = 5;
+
     public sealed interface Message {}
 
     /** What goes to this actor of another server. */
@@ -98,6 +104,9 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
     record StartsAnew() implements Message {}
 
     record Look() implements Message {}
+
+    /** It is time to tell that a half has lost its partner. */
+    record Claim(ReplicaEvent.PartnerLost news) implements Message {}
 
     /**
      * @param patient as of {@link Hold}
@@ -249,6 +258,12 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
                 // One more beat, and silence would count again.
                 pairs.clear();
             }
+            case Claim(var news) -> {
+                var pair = pairs.get(news.right());
+                if (pair != null && pair.isWith(news.partner())) {
+                    lost.accept(news);
+                }
+            }
             case Look() -> {
                 looks++;
                 pairs.replaceAll((_, pair) -> look(pair));
@@ -329,12 +344,23 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
                         bond.partner(),
                         borne.toMillis());
         if (work.partnerSilent(bond.own())) {
-            lost.accept(
+            claim(
                     new ReplicaEvent.PartnerLost(
                             bond.own(),
                             bond.partner(),
                             "nothing was heard of it for %d ms".formatted(borne.toMillis())));
         }
+    }
+
+    /**
+     * A server that can send but not hear misses its partner first. If its claim won, the healthy
+     * half would be ended, and the VM would have to start anew (safety.md 7).
+     */
+    private void claim(ReplicaEvent.PartnerLost news) {
+        getContext()
+                .pipeToSelf(
+                        lease.renewNow(limit.multipliedBy(UNTIL_CLAIM_OF_THE_DEAF)),
+                        (_, _) -> new Claim(news));
     }
 
     /** On a clock that never jumps. */

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
@@ -275,6 +276,35 @@ class PairHeartbeatsTest {
                                 follows.own(),
                                 follows.partner(),
                                 "nothing was heard of it for 350 ms"));
+    }
+
+    /** Its server can send but not hear, so it misses its partner long before it is missed. */
+    @Test
+    void oneThatHearsNoQuorumEitherClaimsAfterItsPartner() {
+        var limit = Duration.ofSeconds(1);
+        var asked = new AtomicInteger();
+        try (var unanswered =
+                new LeaseKeeper(
+                        OWN.server(),
+                        (_, _) -> {
+                            asked.incrementAndGet();
+                            return new CompletableFuture<>();
+                        },
+                        System::nanoTime,
+                        LENGTH,
+                        LENGTH,
+                        (_, _) -> {})) {
+            unanswered.hold(OWN.incarnation());
+            KIT.spawn(PairHeartbeats.create(limit, unanswered, work, (_, _) -> {}, lost::add))
+                    .tell(new PairHeartbeats.Hold(new Bonded(OWN, PARTNER, true), false));
+            await().atMost(Duration.ofSeconds(30)).until(() -> asked.get() > 1 || !lost.isEmpty());
+
+            heartbeats(Duration.ofMillis(60))
+                    .tell(new PairHeartbeats.Hold(new Bonded(PARTNER, OWN, true), false));
+
+            await().atMost(Duration.ofSeconds(30)).until(() -> lost.size() == 2);
+            assertThat(lost).extracting(ReplicaEvent::right).containsExactly(PARTNER, OWN);
+        }
     }
 
     @Test
