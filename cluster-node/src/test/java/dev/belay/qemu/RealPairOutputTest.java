@@ -80,6 +80,24 @@ class RealPairOutputTest {
         awaitIpv6();
     }
 
+    /** The second copy may have taken over meanwhile. Here it has not, so nothing else tells. */
+    @Test
+    void aFirstCopyThatMissedTheSecondStaysMuteInANewProcessAndAsksAgain() throws Exception {
+        lab.start(lab.a, 1);
+        assertThat(lab.answersIpv4(SOON)).isTrue();
+        lab.raise(lab.a, 1, lab.b, 2);
+        lab.a.hypervisor().pairs().partnerSilent(lab.right(1));
+
+        lab.a.reopen();
+        get(lab.a.hypervisor().replicas().adopt());
+
+        assertThat(RealPairTest.await(lab.a, ReplicaEvent.PartnerLost.class).reason())
+                .contains("an earlier process");
+        assertThat(lab.answersIpv4(NEVER)).isFalse();
+        get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
+        await().atMost(SOON).until(() -> lab.answersIpv4(SOON));
+    }
+
     /** The guest hears what comes over IPv6, and what it says to that is dropped. */
     private void assertIpv6IsHeldBack(QemuLab on) {
         var before = dropped(on);

@@ -169,6 +169,7 @@ public final class PairHalf {
         if (state.isSecondary()) {
             gate.mute(replica.taps());
         }
+        loss.recall();
         closeAtExitIfLeading();
         watch.begin();
     }

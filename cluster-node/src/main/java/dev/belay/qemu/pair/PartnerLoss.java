@@ -6,6 +6,8 @@ import dev.belay.qemu.network.Gate;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -115,8 +117,35 @@ public final class PartnerLoss {
             }
             muted = true;
             gate.mute(half.replica().taps());
+            noteMissed();
         }
         beginTakeover();
+    }
+
+    /**
+     * The other half may have taken over since an earlier process of the node closed this one's
+     * output. So the output stays closed, and it is asked anew who goes on (safety.md 23).
+     */
+    void recall() {
+        if (half.state().stage() == PairState.Stage.LEADING && Files.exists(missed())) {
+            lost("an earlier process of its node had missed it");
+        }
+    }
+
+    /** The note is not synced: no QEMU outlives the machine. */
+    private void noteMissed() {
+        if (half.state().stage() != PairState.Stage.LEADING) {
+            return;
+        }
+        try {
+            Files.write(missed(), new byte[0]);
+        } catch (IOException e) {
+            log.warn("A later process will not know that {} is mute", half.replica().right(), e);
+        }
+    }
+
+    private Path missed() {
+        return half.replica().files().missed(half.state().partner().epoch());
     }
 
     /**
@@ -145,6 +174,7 @@ public final class PartnerLoss {
             // A secondary has been mute since it became one.
             if (state.isLockstep() && !state.isSecondary()) {
                 gate.mute(replica.taps());
+                noteMissed();
             }
         }
         // First of all: clients wait for what comes of it.

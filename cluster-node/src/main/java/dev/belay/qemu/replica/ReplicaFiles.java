@@ -84,6 +84,11 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("pair.json");
     }
 
+    /** This empty file is there once the replica has missed its partner of that epoch. */
+    public Path missed(Epoch partner) {
+        return dir.resolve("missed-" + partner);
+    }
+
     /**
      * One of the two inner sockets over which a primary's output passes a network card's filters.
      */
