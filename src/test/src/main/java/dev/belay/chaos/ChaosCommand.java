@@ -28,7 +28,7 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         sortOptions = false,
         description =
-                "Lets servers, disks, cables and programs fail at random while clients use a cluster's VMs, and judges what they saw: whether a VM ever ran twice, an acknowledged line or a covered connection was lost, or a VM was not protected again in time. Ends with status 1 if so. Needs root.")
+                "Lets servers, disks, cables and programs fail at random while clients use a cluster's VMs, and judges what they saw: whether a VM ever ran twice, an acknowledged line or a covered connection was lost, or a VM was not protected again in time. Ends with status 1 if so. A run needs root.")
 public final class ChaosCommand implements Callable<Integer> {
     private static final int MOST_SHOWN = 20;
 
@@ -164,11 +164,10 @@ public final class ChaosCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         if (judged.isPresent()) {
-            return tell(Judge.judge(judged.get().resolve(ChaosRun.HISTORY)));
+            return tell(Judge.judge(ChaosRun.history(judged.get())));
         }
         if (!summed.isEmpty()) {
-            return tell(
-                    Matrix.of(summed.stream().map(run -> run.resolve(ChaosRun.HISTORY)).toList()));
+            return tell(Matrix.of(summed.stream().map(ChaosRun::history).toList()));
         }
         if (stop) {
             return RunningChaos.end(out) ? tell("It has ended.") : tell("None goes on there.");

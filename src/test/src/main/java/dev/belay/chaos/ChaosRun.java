@@ -80,6 +80,20 @@ final class ChaosRun {
         this.progress = progress;
     }
 
+    /**
+     * The history of the earlier run in this folder.
+     *
+     * @throws LabException if there is none
+     */
+    static Path history(Path folder) {
+        var history = folder.resolve(HISTORY);
+        if (!Files.isRegularFile(history)) {
+            throw new LabException(
+                    "%s has no history. Name the folder that a run had as --out".formatted(folder));
+        }
+        return history;
+    }
+
     /** Ends the run early: mends what is broken, and judges what has been seen until now. */
     void end() {
         patience.end();
