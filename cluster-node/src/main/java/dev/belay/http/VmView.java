@@ -129,7 +129,7 @@ record VmView(
                 List.of());
     }
 
-    /** Its explanation also tells that its guest agent has let its clock lose so much. */
+    /** Adds to the explanation that the guest agent has let the clock lose so much. */
     VmView withClockLag(Duration lag) {
         return withExplanation(
                 explanation

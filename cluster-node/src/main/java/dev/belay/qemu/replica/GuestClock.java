@@ -63,7 +63,7 @@ final class GuestClock {
         }
     }
 
-    /** As of {@link dev.belay.replica.ServerLook#clockLag}. */
+    /** Tells what the clock has lost, if that is a second or more and the agent fails. */
     Optional<Duration> lag() {
         var lag = Duration.ofNanos(behindNow());
         return failedBefore && lag.compareTo(WORTH_TELLING) >= 0

@@ -132,7 +132,7 @@ public final class Replica {
         return isRunning() && !isHolder() && !(pairRole instanceof PairRole.Secondary);
     }
 
-    /** As of {@link dev.belay.replica.ServerLook#clockLag}. */
+    /** Tells what the guest's clock has lost because its agent does not set it. */
     public Optional<Duration> clockLag() {
         return clock.lag();
     }
