@@ -147,12 +147,14 @@ public final class LeaseKeeper implements AutoCloseable {
 
     /** Returns right after the next grant, or when there is none within the limit. Blocks. */
     public void awaitGrant(Duration limit) {
-        if (!held.equals(Incarnation.NONE)) {
-            nextGrant
-                    .copy()
-                    .completeOnTimeout(false, limit.toMillis(), TimeUnit.MILLISECONDS)
-                    .join();
+        grantWithin(limit).join();
+    }
+
+    private CompletableFuture<Boolean> grantWithin(Duration limit) {
+        if (held.equals(Incarnation.NONE)) {
+            return CompletableFuture.completedFuture(false);
         }
+        return nextGrant.copy().completeOnTimeout(false, limit.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     /**
@@ -160,11 +162,7 @@ public final class LeaseKeeper implements AutoCloseable {
      * quorum, or with false when there is none within the limit.
      */
     public CompletionStage<Boolean> renewNow(Duration limit) {
-        if (held.equals(Incarnation.NONE)) {
-            return CompletableFuture.completedFuture(false);
-        }
-        var granted =
-                nextGrant.copy().completeOnTimeout(false, limit.toMillis(), TimeUnit.MILLISECONDS);
+        var granted = grantWithin(limit);
         try {
             timer.execute(this::renew);
         } catch (RejectedExecutionException e) {

@@ -50,8 +50,8 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
     private static final int UNTIL_FIRST_WORD = 15;
 
     /**
-     * A half whose server does not hear the quorum either holds its claim back for so many times
-     * that silence. The other half has missed it by then, and has claimed first.
+     * A half that hears neither its partner nor the quorum waits for so many silences before it
+     * claims. A healthy partner has usually claimed by then.
      */
     private static final int UNTIL_CLAIM_OF_THE_DEAF = 5;
 
