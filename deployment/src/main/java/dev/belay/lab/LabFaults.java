@@ -166,22 +166,17 @@ final class LabFaults {
             throw new LabUsageException(
                     "a link flaps every " + SHORTEST_FLAP_MILLIS + " ms at the most often");
         }
-        var began = System.nanoTime();
+        var state = lab.state();
+        var cable = state.node(node);
+        long began = System.nanoTime();
+        long cut = every.toMillis();
+        long all = span.toMillis();
         try {
-            for (long turn = 1; ; turn++) {
-                if (turn % 2 == 1) {
-                    cut(node, Lab.Direction.BOTH);
-                } else {
-                    heal(node);
-                }
-                var next = Math.min(turn * every.toNanos(), span.toNanos());
-                var left = began + next - System.nanoTime();
-                if (left > 0) {
-                    Shell.pause(TimeUnit.NANOSECONDS.toMillis(left));
-                }
-                if (next == span.toNanos()) {
-                    return;
-                }
+            for (long at = 0; at < all; at += 2 * cut) {
+                long length = Math.min(cut, all - at);
+                new LabNetwork(state).cutFor(cable, Duration.ofMillis(length));
+                long passed = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - began);
+                Shell.pause(Math.max(length, Math.min(at + 2 * cut, all) - passed));
             }
         } finally {
             heal(node);

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -37,8 +38,8 @@ final class LabNetwork {
     private static final String FILTER =
             """
             table bridge belay {
-              set from { type ifname; }
-              set to { type ifname; }
+              set from { type ifname; flags timeout; }
+              set to { type ifname; flags timeout; }
               set between { type ifname . ifname; }
               set bad { type ifname; }
               chain cut {
@@ -238,6 +239,24 @@ final class LabNetwork {
         filter((out ? element("add", "from", node) : "") + (in ? element("add", "to", node) : ""));
     }
 
+    /**
+     * Cuts a node's cable both ways for so long, in place of an earlier cut. The kernel ends it: on
+     * a busy machine a command would come seconds late.
+     */
+    void cutFor(LabState.Node node, Duration length) {
+        filter(
+                Stream.of("from", "to")
+                        .map(set ->
+                                removal(set, node)
+                                        + "add element bridge belay %s { \"%s\" timeout %ds%dms }\n"
+                                                .formatted(
+                                                        set,
+                                                        LabPlan.port(node.name()),
+                                                        length.toSeconds(),
+                                                        length.toMillisPart()))
+                        .collect(Collectors.joining()));
+    }
+
     /** Cuts only what one of two nodes sends to the other, in addition to what is cut already. */
     void cut(LabState.Node node, LabState.Node other, boolean in, boolean out) {
         filter((out ? between("add", node, other) : "") + (in ? between("add", other, node) : ""));
@@ -306,9 +325,7 @@ final class LabNetwork {
      * deleted.
      */
     void heal(LabState.Node node) {
-        var ports =
-                Stream.of("from", "to", "bad")
-                        .map(set -> element("add", set, node) + element("delete", set, node));
+        var ports = Stream.of("from", "to", "bad").map(set -> removal(set, node));
         var pairs =
                 lab.nodes().stream()
                         .filter(other -> !other.name().equals(node.name()))
@@ -320,6 +337,10 @@ final class LabNetwork {
                                         .collect(Collectors.joining()));
         filter(Stream.concat(ports, pairs).collect(Collectors.joining()));
         unlimit(node);
+    }
+
+    private static String removal(String set, LabState.Node node) {
+        return element("add", set, node) + element("delete", set, node);
     }
 
     private static String element(String verb, String set, LabState.Node node) {

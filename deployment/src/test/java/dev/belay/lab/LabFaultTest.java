@@ -224,6 +224,20 @@ class LabFaultTest extends StandInLabs {
         }
     }
 
+    /** A flap that needed a command to end its cut would last longer on a busy machine. */
+    @Test
+    void aCutOfAGivenLengthEndsByItself() {
+        try (var lab = Lab.up(options(NAME))) {
+            lab.cut("alpha", Direction.BOTH);
+            var state = new LabStore(home).read(NAME).orElseThrow();
+
+            new LabNetwork(state).cutFor(state.node("alpha"), Duration.ofMillis(1500));
+
+            until(() -> link(lab) == Link.UP);
+            passes(lab, "1", true, true);
+        }
+    }
+
     @Test
     void aWallClockJumpsBothWaysAndTheClockThatMeasuresGoesOn() {
         try (var lab = Lab.up(options(NAME).withFakeClock(true))) {
