@@ -81,9 +81,14 @@ public record Presence(
      *     detector
      * @param refused how long connections must be refused while something of it may live: a
      *     supervisor may bring its process back
-     * @param absent how long a server may stay out of the cluster without an answer that it lives
+     * @param absent how long a server may stay out of the cluster without an answer that it lives.
+     *     It is at least {@code refused}, which it would otherwise cut short
      */
-    public record Limits(Duration silent, Duration refused, Duration absent) {}
+    public record Limits(Duration silent, Duration refused, Duration absent) {
+        public Limits {
+            absent = later(absent, refused);
+        }
+    }
 
     public sealed interface Verdict {
         record Fine() implements Verdict {}

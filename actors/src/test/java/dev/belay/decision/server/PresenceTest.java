@@ -132,6 +132,19 @@ class PresenceTest {
         }
 
         @Test
+        void aLongerTimeToComeBackIsNotCutShortByThatOfAnAbsence() {
+            var patient = new Limits(LIMITS.silent(), Duration.ofSeconds(60), LIMITS.absent());
+            var seen =
+                    Seen.up()
+                            .tries(1000, 61_000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
+                            .heartbeats(1800, false);
+            assertThat(seen.presence.judge(Duration.ofMillis(61_000), true, patient))
+                    .isInstanceOf(Verdict.Wait.class);
+            assertThat(seen.presence.judge(Duration.ofMillis(61_001), true, patient))
+                    .isInstanceOf(Verdict.Lost.class);
+        }
+
+        @Test
         void onceItAnswersAgainItIsNotLostWhileItJoins() {
             var seen =
                     Seen.up()
