@@ -145,9 +145,9 @@ final class GuestClock {
         return behindNanos;
     }
 
-    /** What the clock lost meanwhile counts for the next time. */
+    /** What the clock lost meanwhile counts for the next time. A reset may have cleared it all. */
     private synchronized void corrected(long before) {
-        behindNanos -= before;
+        behindNanos = Math.max(0, behindNanos - before);
         unknown = false;
     }
 }

@@ -110,6 +110,19 @@ class GuestClockTest {
     }
 
     @Test
+    void aResetWhileItIsSetLeavesNoCredit() {
+        agent.onSetTime = () -> clock.onEvent("RESET", System.nanoTime());
+        pause(Duration.ofHours(1));
+        clock.keep();
+        until(() -> agent.times.size() == 1);
+
+        until(() -> {
+            pause(Duration.ofMillis(500));
+            return agent.times.size() > 1;
+        });
+    }
+
+    @Test
     void aPauseIsNotToldBeforeTheAgentWasAsked() {
         pause(Duration.ofSeconds(10));
 

@@ -33,6 +33,9 @@ final class PlayedAgent implements AutoCloseable {
     volatile boolean refusesToThaw;
     volatile boolean refusesToSetTime;
 
+    /** Runs just before it answers that it has set the clock. */
+    volatile Runnable onSetTime = () -> {};
+
     /** What its clock shows. */
     volatile Instant time = Instant.EPOCH;
 
@@ -87,6 +90,7 @@ final class PlayedAgent implements AutoCloseable {
                 if (refusesToSetTime) {
                     yield refused("disabled");
                 }
+                onSetTime.run();
                 times.add(Instant.EPOCH.plusNanos(order.at("/arguments/time").asLong()));
                 yield done(1);
             }
