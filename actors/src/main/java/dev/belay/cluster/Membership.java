@@ -120,6 +120,7 @@ public final class Membership extends AbstractBehavior<Membership.Message> {
     private final WithoutLease withoutLease;
     private final CutWires wires = new CutWires();
     private final BooleanSupplier quorum;
+    private final ReturningServers returning;
     private boolean isTakenOut;
 
     /**
@@ -153,13 +154,12 @@ public final class Membership extends AbstractBehavior<Membership.Message> {
         this.model = model;
         this.withoutLease = new WithoutLease(limits.absent());
         this.cluster = Cluster.get(Adapter.toClassic(context.getSystem()));
+        var setup = Adapter.toClassic(context.getSystem()).settings().setup();
         this.quorum =
-                Adapter.toClassic(context.getSystem())
-                        .settings()
-                        .setup()
-                        .get(VmsHere.class)
+                setup.get(VmsHere.class)
                         .<BooleanSupplier>map(journal -> journal::hearsQuorum)
                         .orElse(() -> false);
+        this.returning = setup.get(ReturningServers.class).orElseGet(ReturningServers::new);
         this.ports = ports;
         watchServers();
         timers.startTimerWithFixedDelay(new Look(), LOOK);
@@ -189,8 +189,11 @@ public final class Membership extends AbstractBehavior<Membership.Message> {
                 server,
                 ports,
                 () -> Optional.ofNullable(removed.get(server.name())),
-                (node, replicas, here) ->
-                        self.tell(new LifelineTried(server.name(), node, replicas, here)));
+                (node, replicas, here) -> {
+                    returning.see(
+                            server.address(), node, here.map(Lifeline.Here::run), now().since());
+                    self.tell(new LifelineTried(server.name(), node, replicas, here));
+                });
     }
 
     @Override

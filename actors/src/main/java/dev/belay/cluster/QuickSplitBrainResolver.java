@@ -5,6 +5,7 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.ActorSystem;
+import org.apache.pekko.actor.Address;
 import org.apache.pekko.actor.Props;
 import org.apache.pekko.cluster.Cluster;
 import org.apache.pekko.cluster.ClusterEvent;
@@ -26,7 +27,8 @@ import scala.jdk.javaapi.CollectionConverters;
  * Pekko's own keep-majority strategy (safety.md 17), looked at every 100 ms: the stock provider's
  * fixed tick of a second would more than double the time until a lost node is downed. Nobody is
  * downed whom somebody on the side of the majority hears: see {@link HeardNodes}. A side without a
- * majority waits while VMs are on it: see {@link VmsHere}, {@link WaitingSide}.
+ * majority waits while VMs are on it: see {@link VmsHere}, {@link WaitingSide}. Nothing is decided
+ * while a server that is missed is about to be heard again: see {@link ReturningServers}.
  */
 public final class QuickSplitBrainResolver extends DowningProvider {
     private final ActorSystem system;
@@ -73,10 +75,13 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         private final Cluster cluster = Cluster.get(context().system());
         private final Optional<VmsHere> vms =
                 context().system().settings().setup().get(VmsHere.class);
+        private final Optional<ReturningServers> returning =
+                context().system().settings().setup().get(ReturningServers.class);
         private final WaitingSide waiting = new WaitingSide();
         private boolean isSparing;
         private boolean isGoing;
         private boolean isWaiting;
+        private boolean isPostponing;
 
         Resolver(FiniteDuration stableAfter, DowningStrategy strategy) {
             super(stableAfter, strategy);
@@ -132,17 +137,46 @@ public final class QuickSplitBrainResolver extends DowningProvider {
                 log().warning("without a majority, and not downing anybody: VMs are on this side");
             }
             isWaiting = waits;
-            var downed = waits ? nobody() : actOnHeard(decision);
+            var downed = waits || postpones(decision) ? nobody() : actOnHeard(decision);
             isGoing =
                     decision == DowningStrategy.DownSelfQuarantinedByRemote$.MODULE$
                             && downed.contains(selfUniqueAddress());
             return downed;
         }
 
+        private boolean postpones(DowningStrategy.Decision decision) {
+            var awaited =
+                    CollectionConverters.asJava(strategy().unreachable()).stream()
+                            .map(UniqueAddress::address)
+                            .filter(this::isReturning)
+                            .toList();
+            boolean postpones =
+                    !awaited.isEmpty()
+                            && decision != DowningStrategy.DownSelfQuarantinedByRemote$.MODULE$;
+            if (postpones && !isPostponing) {
+                log().info("not downing anybody yet, as {} answer again", awaited);
+            }
+            isPostponing = postpones;
+            return postpones;
+        }
+
+        private boolean isReturning(Address node) {
+            var now = Duration.ofNanos(System.nanoTime());
+            return returning
+                    .flatMap(servers -> node.getHost().filter(host -> servers.contains(host, now)))
+                    .isPresent();
+        }
+
         private Set<UniqueAddress> actOnHeard(DowningStrategy.Decision decision) {
-            var nodes = nodesToDown(decision);
-            boolean spares =
-                    !nodes.isEmpty() && nodes.stream().allMatch(node -> spares(node, decision));
+            var answer = nodesToDown(decision);
+            if (answer.isEmpty()) {
+                return super.actOnDecision(decision);
+            }
+            var nodes = answer.get();
+            if (nodes.isEmpty()) {
+                return nobody();
+            }
+            boolean spares = nodes.stream().allMatch(node -> spares(node, decision));
             if (spares && !isSparing) {
                 log().warning(
                                 "not downing {}, as some of us hear them",
@@ -183,14 +217,15 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         }
 
         /**
-         * The nodes that this decision downs; nobody when Pekko finds no answer, so that what Pekko
+         * The nodes that this decision downs; empty when Pekko finds no answer, so that what Pekko
          * does then stays its own.
          */
-        private java.util.Set<UniqueAddress> nodesToDown(DowningStrategy.Decision decision) {
+        private Optional<java.util.Set<UniqueAddress>> nodesToDown(
+                DowningStrategy.Decision decision) {
             try {
-                return CollectionConverters.asJava(strategy().nodesToDown(decision));
+                return Optional.of(CollectionConverters.asJava(strategy().nodesToDown(decision)));
             } catch (IllegalStateException _) {
-                return java.util.Set.of();
+                return Optional.empty();
             }
         }
 
@@ -207,6 +242,7 @@ public final class QuickSplitBrainResolver extends DowningProvider {
             boolean isAnyDowned =
                     hasDowned()
                             || nodesToDown(decision).stream()
+                                    .flatMap(java.util.Set::stream)
                                     .anyMatch(other -> !heard.contains(other));
             return heard.spares(node, isAnyDowned);
         }

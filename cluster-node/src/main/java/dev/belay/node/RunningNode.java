@@ -16,6 +16,7 @@ import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.cluster.OpenEndpoints;
 import dev.belay.cluster.QemuBuilds;
 import dev.belay.cluster.QuickSplitBrainResolver;
+import dev.belay.cluster.ReturningServers;
 import dev.belay.cluster.TimeOfOthers;
 import dev.belay.cluster.VmsHere;
 import dev.belay.decision.server.ServerState;
@@ -353,6 +354,7 @@ public final class RunningNode {
                                 BootstrapSetup.create(settings.pekko()),
                                 new JournalSetup(journal),
                                 new VersionSetup(journal::version),
+                                new ReturningServers(),
                                 new VmsHere(settings.directory(), model, journal::hearsQuorum)));
         Runnable startAnew = () -> startAnew(settings, server);
         startAnewWhenDowned(system, startAnew);

@@ -1,0 +1,57 @@
+package dev.belay.cluster;
+
+import dev.belay.decision.server.Presence.ConnectResult;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import org.apache.pekko.actor.setup.Setup;
+
+/**
+ * Servers that were silent, and whose process has just answered on its lifeline again. Their
+ * heartbeats come later than that, as TCP doubles its wait with each packet that was lost. If such
+ * a server were downed meanwhile, its process would start anew and its VMs would stand, although
+ * the cut is over.
+ */
+public final class ReturningServers extends Setup {
+    /** After a cut of three seconds, TCP tries again in a little more than three further ones. */
+    static final Duration UNTIL_HEARTBEATS = Duration.ofSeconds(5);
+
+    /**
+     * @param run names the process that answered last
+     * @param isSilent whether the last look got no answer
+     * @param back when that process last answered after a silence, if it still answers
+     */
+    private record Seen(String run, boolean isSilent, Optional<Duration> back) {}
+
+    private final Map<String, Seen> byAddress = new HashMap<>();
+
+    /**
+     * Notes a look at a server's lifeline.
+     *
+     * @param run names the process that answered, if one did
+     * @param now on a clock that never jumps
+     */
+    synchronized void see(
+            String address, ConnectResult result, Optional<String> run, Duration now) {
+        if (run.isPresent()) {
+            var back =
+                    Optional.ofNullable(byAddress.get(address))
+                            .filter(last -> last.run().equals(run.get()))
+                            .flatMap(last -> last.isSilent() ? Optional.of(now) : last.back());
+            byAddress.put(address, new Seen(run.get(), false, back));
+        } else if (result == ConnectResult.SILENT) {
+            byAddress.computeIfPresent(
+                    address, (_, last) -> new Seen(last.run(), true, Optional.empty()));
+        } else {
+            byAddress.remove(address);
+        }
+    }
+
+    synchronized boolean contains(String address, Duration now) {
+        return Optional.ofNullable(byAddress.get(address))
+                .flatMap(Seen::back)
+                .filter(back -> now.minus(back).compareTo(UNTIL_HEARTBEATS) <= 0)
+                .isPresent();
+    }
+}
