@@ -14,7 +14,6 @@ import java.util.stream.StreamSupport;
 import org.apache.pekko.actor.Address;
 import org.apache.pekko.actor.AddressFromURIString;
 import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.cluster.Member;
 import org.apache.pekko.cluster.MemberStatus;
 import org.apache.pekko.cluster.typed.Cluster;
 import org.apache.pekko.cluster.typed.Join;
@@ -70,6 +69,10 @@ final class ClusterJoiner {
         return status == MemberStatus.up() || status == MemberStatus.weaklyUp();
     }
 
+    private boolean isJoining() {
+        return Cluster.get(system).selfMember().status() == MemberStatus.joining();
+    }
+
     private void join() {
         try {
             insist(() ->
@@ -81,6 +84,10 @@ final class ClusterJoiner {
             Cluster.get(system).manager().tell(new JoinSeedNodes(others()));
             long lookUntil = System.nanoTime() + look.toNanos();
             while (!isMember()) {
+                // The one that took this node in may have gone before it made it a member.
+                if (isJoining() && leavesIfLeftBehind()) {
+                    return;
+                }
                 // Where every voter booted anew there is nothing to look for.
                 askToFound(System.nanoTime() < lookUntil);
                 awaitMembership(BETWEEN_TRIES);
@@ -173,36 +180,48 @@ final class ClusterJoiner {
                 startAnew.run();
                 return;
             }
-            if (left.isSo(
-                    votersHere(),
-                    directory.nodes().stream().filter(NodeDirectory.Node::voter).count(),
-                    hearsQuorum.getAsBoolean(),
-                    Duration.ofNanos(System.nanoTime()))) {
-                LOG.error(
-                        "most voters work together, but are no members of this node's cluster: leaving to join theirs");
-                startAnew.run();
+            if (leavesIfLeftBehind()) {
                 return;
             }
         }
     }
 
-    /** Also those that do not answer now: what becomes of them is decided elsewhere. */
+    private boolean leavesIfLeftBehind() {
+        boolean isLeft =
+                left.isSo(
+                        votersHere(),
+                        directory.nodes().stream().filter(NodeDirectory.Node::voter).count(),
+                        hearsQuorum.getAsBoolean(),
+                        Duration.ofNanos(System.nanoTime()));
+        if (isLeft) {
+            LOG.error(
+                    "most voters work together, but are no members of this node's cluster: leaving to join theirs");
+            startAnew.run();
+        }
+        return isLeft;
+    }
+
+    /**
+     * Lists the voters that this node takes for members. Only its own ears tell who answers:
+     * Pekko's list of the unreachable also has those whom a node missed that has long ended.
+     */
     private List<LeftBehind.Fellow> votersHere() {
-        var state = Cluster.get(system).state();
-        var members =
-                StreamSupport.stream(state.getMembers().spliterator(), false)
-                        .filter(member -> member.status() != MemberStatus.down())
-                        .map(Member::address)
+        var cluster = Cluster.get(system);
+        var state = cluster.state();
+        var self = cluster.selfMember().uniqueAddress();
+        var heard = org.apache.pekko.cluster.Cluster.get(system).readView().reachability();
+        var voters =
+                directory.nodes().stream()
+                        .filter(NodeDirectory.Node::voter)
+                        .map(this::address)
                         .collect(Collectors.toSet());
-        var silent =
-                state.getUnreachable().stream().map(Member::address).collect(Collectors.toSet());
-        return directory.nodes().stream()
-                .filter(NodeDirectory.Node::voter)
-                .map(this::address)
-                .filter(members::contains)
-                .map(voter ->
+        return StreamSupport.stream(state.getMembers().spliterator(), false)
+                .filter(member -> member.status() != MemberStatus.down())
+                .filter(member -> voters.contains(member.address()))
+                .map(member ->
                         new LeftBehind.Fellow(
-                                !silent.contains(voter), state.getSeenBy().contains(voter)))
+                                heard.isReachable(self, member.uniqueAddress()),
+                                state.getSeenBy().contains(member.address())))
                 .toList();
     }
 

@@ -15,13 +15,13 @@ final class LeftBehind {
     /**
      * A voter that this node takes for a member.
      *
-     * @param isReachable whether it answers
+     * @param isReachable whether it answers this node
      * @param listens whether it has taken the newest list of members that this node knows. Who
      *     answers and does not listen knows nothing of this node
      */
     record Fellow(boolean isReachable, boolean listens) {
-        private boolean isMember() {
-            return listens || !isReachable;
+        private boolean isStranger() {
+            return isReachable && !listens;
         }
     }
 
@@ -34,8 +34,7 @@ final class LeftBehind {
      * @param now on a clock that never jumps
      */
     boolean isSo(Collection<Fellow> fellows, long voters, boolean hearsQuorum, Duration now) {
-        long here = fellows.stream().filter(Fellow::isMember).count();
-        if (2 * here > voters || !hearsQuorum) {
+        if (2 * members(fellows) > voters || !hearsQuorum) {
             since = null;
             return false;
         }
@@ -43,5 +42,15 @@ final class LeftBehind {
             since = now;
         }
         return now.minus(since).compareTo(TO_JOIN) > 0;
+    }
+
+    /**
+     * What becomes of a silent voter is decided elsewhere, so it counts. But beside a stranger it
+     * may be the one that took this node in and then ended, and nobody would ever take it out.
+     */
+    private static long members(Collection<Fellow> fellows) {
+        return fellows.stream().anyMatch(Fellow::isStranger)
+                ? fellows.stream().filter(Fellow::listens).count()
+                : fellows.size();
     }
 }

@@ -43,6 +43,21 @@ class LeftBehindTest {
         assertThat(left.isSo(stranger, 3, true, LATER)).isTrue();
     }
 
+    /** The one that took it in has ended, and its next process is a member of the other cluster. */
+    @Test
+    void besideAStrangerOneThatDoesNotAnswerIsNoMemberEither() {
+        var fellows = List.of(MEMBER, new Fellow(true, false), new Fellow(false, false));
+        assertThat(left.isSo(fellows, 3, true, Duration.ZERO)).isFalse();
+        assertThat(left.isSo(fellows, 3, true, LATER)).isTrue();
+    }
+
+    @Test
+    void oneWhoseWireIsCutListensThroughTheOthers() {
+        var fellows = List.of(MEMBER, new Fellow(true, false), new Fellow(false, true));
+        assertThat(left.isSo(fellows, 3, true, Duration.ZERO)).isFalse();
+        assertThat(left.isSo(fellows, 3, true, LATER)).isFalse();
+    }
+
     /** What becomes of one that is off is decided elsewhere. */
     @Test
     void whoDoesNotAnswerStaysAMember() {

@@ -52,6 +52,16 @@ record Cluster(Lab lab) {
         return lab.get("/api/v1/servers/" + name).orElseThrow();
     }
 
+    /** The process id of a node's JVM, which must run. */
+    long process(String node) {
+        return lab.status().nodes().stream()
+                .filter(status -> status.name().equals(node))
+                .findFirst()
+                .orElseThrow()
+                .jvm()
+                .orElseThrow();
+    }
+
     /**
      * What the cluster says would become of a VM if a server died now. A server that has just come
      * back may not be counted on at once.

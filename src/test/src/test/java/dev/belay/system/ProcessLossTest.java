@@ -49,7 +49,7 @@ class ProcessLossTest {
         cluster.lab().awaitReady(server, Cluster.PATIENCE);
 
         // Load on a server must not look like its death.
-        assertThat(weight(jvm(server))).isEqualTo(-15);
+        assertThat(weight(cluster.process(server))).isEqualTo(-15);
         assertThat(weight(qemu.getFirst().pid())).isZero();
         assertThat(guest.bootId()).as("boot of the guest").isEqualTo(bootId);
         assertThat(cluster.lab().qemus("adopted")).isEqualTo(qemu);
@@ -64,17 +64,11 @@ class ProcessLossTest {
     @Test
     void noNodeHasAFileOfADiskInItsMemoryThatItWritesTo() throws IOException {
         for (var node : cluster.lab().status().nodes()) {
-            try (var maps = Files.lines(Path.of("/proc/" + jvm(node.name()) + "/maps"))) {
+            try (var maps =
+                    Files.lines(Path.of("/proc/" + cluster.process(node.name()) + "/maps"))) {
                 assertThat(maps).noneMatch(map -> map.matches("\\S+ .w.s .* /(?!dev/|memfd:).*"));
             }
         }
-    }
-
-    private long jvm(String node) {
-        return cluster.lab().status().nodes().stream()
-                .filter(status -> status.name().equals(node))
-                .mapToLong(status -> status.jvm().orElseThrow())
-                .sum();
     }
 
     /** Nice value of the process's session, by which the kernel shares the processor first. */
