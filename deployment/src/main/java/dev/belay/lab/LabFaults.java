@@ -3,7 +3,6 @@ package dev.belay.lab;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.UUID;
-import java.util.concurrent.TimeUnit;
 
 /** What can happen to the nodes of a lab. */
 final class LabFaults {
@@ -170,13 +169,12 @@ final class LabFaults {
         var cable = state.node(node);
         long began = System.nanoTime();
         long cut = every.toMillis();
-        long all = span.toMillis();
         try {
-            for (long at = 0; at < all; at += 2 * cut) {
-                long length = Math.min(cut, all - at);
-                new LabNetwork(state).cutFor(cable, Duration.ofMillis(length));
-                long passed = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - began);
-                Shell.pause(Math.max(length, Math.min(at + 2 * cut, all) - passed));
+            for (long left = span.toMillis();
+                    left > 0;
+                    left = span.minusNanos(System.nanoTime() - began).toMillis()) {
+                new LabNetwork(state).cutFor(cable, Duration.ofMillis(Math.min(cut, left)));
+                Shell.pause(Math.min(2 * cut, left));
             }
         } finally {
             heal(node);

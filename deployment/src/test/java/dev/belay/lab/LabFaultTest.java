@@ -228,8 +228,9 @@ class LabFaultTest extends StandInLabs {
     @Test
     void aCutOfAGivenLengthEndsByItself() {
         try (var lab = Lab.up(options(NAME))) {
-            lab.cut("alpha", Direction.BOTH);
             var state = new LabStore(home).read(NAME).orElseThrow();
+            new LabNetwork(state).cutFor(state.node("alpha"), Duration.ofHours(1));
+            assertThat(link(lab)).isEqualTo(Link.CUT);
 
             new LabNetwork(state).cutFor(state.node("alpha"), Duration.ofMillis(1500));
 
