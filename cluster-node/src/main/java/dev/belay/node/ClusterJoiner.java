@@ -36,7 +36,6 @@ final class ClusterJoiner {
     private final Duration look;
     private final BooleanSupplier hearsQuorum;
     private final Runnable startAnew;
-    private final LeftBehind left = new LeftBehind();
     private final UUID run = UUID.randomUUID();
     private volatile long generation = -1;
     private String reason = "";
@@ -83,9 +82,10 @@ final class ClusterJoiner {
             // Without itself in the list a node never founds a cluster on its own account.
             Cluster.get(system).manager().tell(new JoinSeedNodes(others()));
             long lookUntil = System.nanoTime() + look.toNanos();
+            var left = new LeftBehind();
             while (!isMember()) {
                 // The one that took this node in may have gone before it made it a member.
-                if (isJoining() && leavesIfLeftBehind()) {
+                if (isJoining() && leavesIf(left)) {
                     return;
                 }
                 // Where every voter booted anew there is nothing to look for.
@@ -170,6 +170,7 @@ final class ClusterJoiner {
      * leave of, and what runs here waits for the next process.
      */
     private void watchGeneration() throws InterruptedException {
+        var left = new LeftBehind();
         while (true) {
             Thread.sleep(1000);
             if (formation.newestGeneration() > generation) {
@@ -180,13 +181,13 @@ final class ClusterJoiner {
                 startAnew.run();
                 return;
             }
-            if (leavesIfLeftBehind()) {
+            if (leavesIf(left)) {
                 return;
             }
         }
     }
 
-    private boolean leavesIfLeftBehind() {
+    private boolean leavesIf(LeftBehind left) {
         boolean isLeft =
                 left.isSo(
                         votersHere(),

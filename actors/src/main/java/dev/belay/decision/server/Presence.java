@@ -18,6 +18,8 @@ import java.util.Optional;
  * @param missing since when no heartbeats come from it, or it is no member; empty: they come
  * @param back when its process answered first after it had not for a while, and it was missing: it
  *     lives, and is on its way back. It may die again meanwhile, over and over
+ * @param steady until when its process has answered for long, although it was missing. Such a
+ *     process ends by itself to join anew, and the next one needs time to start
  * @param node the last tries to connect to the node's own process
  * @param replicas the last tries to connect to what the server runs
  * @param away the last time that it did not answer and then did again
@@ -26,6 +28,7 @@ public record Presence(
         boolean everUp,
         Optional<Moment> missing,
         Optional<Duration> back,
+        Optional<Duration> steady,
         Run node,
         Run replicas,
         Optional<Away> away) {
@@ -37,6 +40,9 @@ public record Presence(
 
     /** A process that has only just started is not yet as quick as it will be. */
     private static final Duration SETTLING = Duration.ofMillis(2500);
+
+    /** A process that answers for so long is not one that dies at each start. */
+    private static final Duration STEADY = Duration.ofSeconds(10);
 
     /** How an attempt to connect to a port ended. */
     public enum ConnectResult {
@@ -81,14 +87,9 @@ public record Presence(
      *     detector
      * @param refused how long connections must be refused while something of it may live: a
      *     supervisor may bring its process back
-     * @param absent how long a server may stay out of the cluster without an answer that it lives.
-     *     It is at least {@code refused}, which it would otherwise cut short
+     * @param absent how long a server may stay out of the cluster without an answer that it lives
      */
-    public record Limits(Duration silent, Duration refused, Duration absent) {
-        public Limits {
-            absent = later(absent, refused);
-        }
-    }
+    public record Limits(Duration silent, Duration refused, Duration absent) {}
 
     public sealed interface Verdict {
         record Fine() implements Verdict {}
@@ -105,12 +106,18 @@ public record Presence(
     public static Presence unseen(Moment now) {
         var nothing = new Run(ConnectResult.SILENT, now, 0);
         return new Presence(
-                false, Optional.empty(), Optional.empty(), nothing, nothing, Optional.empty());
+                false,
+                Optional.empty(),
+                Optional.empty(),
+                Optional.empty(),
+                nothing,
+                nothing,
+                Optional.empty());
     }
 
     /** An earlier decider saw it go: whoever takes over need not have seen it there. */
     public Presence seenByOthers() {
-        return new Presence(true, missing, back, node, replicas, away);
+        return new Presence(true, missing, back, steady, node, replicas, away);
     }
 
     /**
@@ -122,6 +129,7 @@ public record Presence(
                         true,
                         Optional.empty(),
                         Optional.empty(),
+                        Optional.empty(),
                         node,
                         replicas,
                         wasAway(now.since()))
@@ -129,6 +137,7 @@ public record Presence(
                         everUp,
                         missing.isPresent() ? missing : Optional.of(now),
                         back,
+                        steady,
                         node,
                         replicas,
                         away);
@@ -145,9 +154,19 @@ public record Presence(
                 everUp,
                 missing,
                 isBack ? Optional.of(now.since()) : back,
+                atNode == ConnectResult.ANSWERED && isSteady(now.since())
+                        ? Optional.of(now.since())
+                        : steady,
                 node.then(atNode, now),
                 replicas.then(atReplicas, now),
                 away);
+    }
+
+    /** One that has been out of the cluster for too long gains nothing more by it. */
+    private boolean isSteady(Duration now) {
+        return node.result() == ConnectResult.ANSWERED
+                && isOver(now, node.first().since(), STEADY)
+                && missing.filter(gone -> !isOver(now, gone.since(), TOGETHER_AGAIN)).isPresent();
     }
 
     /** The last time, the present one included if it is over by now. */
@@ -168,7 +187,7 @@ public record Presence(
             return new Verdict.Fine();
         }
         var gone = missing.get().since();
-        var absent = back.orElse(gone);
+        var absent = later(back.orElse(gone), steady.orElse(gone));
         var same = later(gone, node.first().since());
         return switch (node.result()) {
             // What runs there has its lease: who has none is lost sooner, for that.
@@ -179,7 +198,7 @@ public record Presence(
                             false);
             case REFUSED ->
                     verdict(
-                            isOver(now, absent, limits.absent())
+                            isOver(now, absent, later(limits.absent(), limits.refused()))
                                     || (everUp
                                             && isOver(now, node.first().since(), limits.refused())),
                             "its process is dead and did not come back yet",

@@ -182,6 +182,31 @@ class PresenceTest {
             assertThat(seen.at(16_001)).isEqualTo(Verdict.Lost.class);
         }
 
+        /** It had joined through a node that was taken out, and has noticed that. */
+        @Test
+        void oneThatEndsToJoinAnewHasTheTimeToComeBack() {
+            var seen =
+                    Seen.up()
+                            .heartbeats(1000, false)
+                            .tries(1000, 40_000, ConnectResult.ANSWERED, ConnectResult.SILENT)
+                            .tried(40_100, ConnectResult.SILENT, ConnectResult.SILENT);
+            assertThat(seen.at(40_100)).isEqualTo(Verdict.Wait.class);
+            seen.tries(40_200, 42_000, ConnectResult.REFUSED, ConnectResult.ANSWERED);
+            assertThat(seen.at(42_700)).isEqualTo(Verdict.Wait.class);
+            assertThat(seen.at(42_701)).isEqualTo(Verdict.Lost.class);
+        }
+
+        @Test
+        void oneThatDoesSoAgainAndAgainIsNotWaitedForForEver() {
+            var seen = Seen.up().heartbeats(1000, false);
+            for (long at = 1000; at < 200_000; at += 40_000) {
+                seen.tries(at, at + 39_000, ConnectResult.ANSWERED, ConnectResult.SILENT);
+                seen.tried(at + 39_100, ConnectResult.REFUSED, ConnectResult.ANSWERED);
+                assertThat(seen.at(at + 39_100))
+                        .isEqualTo(at < 160_000 ? Verdict.Wait.class : Verdict.Lost.class);
+            }
+        }
+
         @Test
         void anAnswerInBetweenBeginsTheRefusalsAnew() {
             var seen =
@@ -260,8 +285,8 @@ class PresenceTest {
         assertThat(seen.at(62_000)).isEqualTo(Verdict.Wait.class);
         seen.tries(62_100, 75_100, ConnectResult.ANSWERED, ConnectResult.SILENT)
                 .tried(75_100, ConnectResult.SILENT, ConnectResult.SILENT);
-        assertThat(seen.at(75_100)).isEqualTo(Verdict.Wait.class);
-        assertThat(seen.at(75_101)).isEqualTo(Verdict.Lost.class);
+        assertThat(seen.at(77_600)).as("one slow answer is no loss").isEqualTo(Verdict.Wait.class);
+        assertThat(seen.at(77_601)).isEqualTo(Verdict.Lost.class);
     }
 
     static Stream<Arguments> everything() {
