@@ -159,7 +159,7 @@ public final class Membership extends AbstractBehavior<Membership.Message> {
                 setup.get(VmsHere.class)
                         .<BooleanSupplier>map(journal -> journal::hearsQuorum)
                         .orElse(() -> false);
-        this.returning = setup.get(ReturningServers.class).orElseGet(ReturningServers::new);
+        this.returning = setup.get(ReturningServers.class).orElseThrow();
         this.ports = ports;
         watchServers();
         timers.startTimerWithFixedDelay(new Look(), LOOK);
@@ -248,6 +248,9 @@ public final class Membership extends AbstractBehavior<Membership.Message> {
         for (var member : cluster.state().getMembers()) {
             if (isUp(member)) {
                 boolean misses = missesItself(member);
+                if (!misses) {
+                    member.address().getHost().ifPresent(returning::heartbeatsCome);
+                }
                 name(member)
                         .ifPresent(name -> {
                             if (!misses) {

@@ -75,8 +75,8 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         private final Cluster cluster = Cluster.get(context().system());
         private final Optional<VmsHere> vms =
                 context().system().settings().setup().get(VmsHere.class);
-        private final Optional<ReturningServers> returning =
-                context().system().settings().setup().get(ReturningServers.class);
+        private final ReturningServers returning =
+                context().system().settings().setup().get(ReturningServers.class).orElseThrow();
         private final WaitingSide waiting = new WaitingSide();
         private boolean isSparing;
         private boolean isGoing;
@@ -162,9 +162,7 @@ public final class QuickSplitBrainResolver extends DowningProvider {
 
         private boolean isReturning(Address node) {
             var now = Duration.ofNanos(System.nanoTime());
-            return returning
-                    .flatMap(servers -> node.getHost().filter(host -> servers.contains(host, now)))
-                    .isPresent();
+            return node.getHost().filter(host -> returning.contains(host, now)).isPresent();
         }
 
         private Set<UniqueAddress> actOnHeard(DowningStrategy.Decision decision) {

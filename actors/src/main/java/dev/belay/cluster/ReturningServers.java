@@ -20,9 +20,14 @@ public final class ReturningServers extends Setup {
     /**
      * @param run names the process that answered last
      * @param isSilent whether the last look got no answer
-     * @param back when that process last answered after a silence, if it still answers
+     * @param back when that process first answered after a silence, since its last heartbeats. A
+     *     further silence does not begin the wait anew, so that it has an end
      */
-    private record Seen(String run, boolean isSilent, Optional<Duration> back) {}
+    private record Seen(String run, boolean isSilent, Optional<Duration> back) {
+        Optional<Duration> backWithAnswerAt(Duration now) {
+            return isSilent && back.isEmpty() ? Optional.of(now) : back;
+        }
+    }
 
     private final Map<String, Seen> byAddress = new HashMap<>();
 
@@ -38,14 +43,20 @@ public final class ReturningServers extends Setup {
             var back =
                     Optional.ofNullable(byAddress.get(address))
                             .filter(last -> last.run().equals(run.get()))
-                            .flatMap(last -> last.isSilent() ? Optional.of(now) : last.back());
+                            .flatMap(last -> last.backWithAnswerAt(now));
             byAddress.put(address, new Seen(run.get(), false, back));
         } else if (result == ConnectResult.SILENT) {
             byAddress.computeIfPresent(
-                    address, (_, last) -> new Seen(last.run(), true, Optional.empty()));
+                    address, (_, last) -> new Seen(last.run(), true, last.back()));
         } else {
             byAddress.remove(address);
         }
+    }
+
+    /** Notes that a server's heartbeats reach this node, so that nobody waits for them. */
+    synchronized void heartbeatsCome(String address) {
+        byAddress.computeIfPresent(
+                address, (_, last) -> new Seen(last.run(), last.isSilent(), Optional.empty()));
     }
 
     synchronized boolean contains(String address, Duration now) {

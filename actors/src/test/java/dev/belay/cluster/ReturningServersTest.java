@@ -37,12 +37,22 @@ class ReturningServersTest {
     }
 
     @Test
-    void oneThatFallsSilentAgainIsNot() {
+    void oneThatComesAndGoesIsWaitedForOnceUntilItsHeartbeatsCome() {
         answers("41", 0);
         fails(ConnectResult.SILENT, 1);
         answers("41", 2);
-        fails(ConnectResult.SILENT, 3);
-        assertThat(isReturning(3)).isFalse();
+        fails(ConnectResult.SILENT, 6);
+        assertThat(isReturning(6)).as("it may only be slow").isTrue();
+        answers("41", 7);
+        assertThat(isReturning(8)).isFalse();
+
+        servers.heartbeatsCome(ALPHA);
+        fails(ConnectResult.SILENT, 9);
+        answers("41", 10);
+        assertThat(isReturning(10)).isTrue();
+
+        servers.heartbeatsCome(ALPHA);
+        assertThat(isReturning(10)).isFalse();
     }
 
     /** The member that is missed was the process before it, and has to go. */
