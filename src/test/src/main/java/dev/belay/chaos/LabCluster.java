@@ -89,6 +89,7 @@ final class LabCluster implements TestedCluster {
         boolean withPrograms = layout.withPrograms();
         var options =
                 LabOptions.of(NAME, layout.servers(), 1)
+                        .withPatience(PATIENCE)
                         .withSettings(layout.settings())
                         .withFakeClock(true)
                         .withJoining(change == Change.JOIN)

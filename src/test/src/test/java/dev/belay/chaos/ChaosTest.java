@@ -91,6 +91,7 @@ class ChaosTest {
         var history = folder.resolve("history");
         var options =
                 LabOptions.of("twice", 2, 1)
+                        .withPatience(PATIENCE.multipliedBy(4))
                         .withFence(Fence.LIES)
                         .withSettings("belay { fencing.after-silence = 1s, lease.duration = 10m }")
                         .boundToThisProcess();

@@ -94,6 +94,7 @@ class FenceAgentTest {
     private static Lab lab(Fence fence) {
         var options =
                 LabOptions.of("fence", 2, 1)
+                        .withPatience(Cluster.PATIENCE)
                         .withFence(fence)
                         .withSettings("belay.fencing.after-silence = 1s")
                         .boundToThisProcess();

@@ -86,6 +86,7 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
         return Lab.up(
                 more.apply(
                         LabOptions.of(as, servers, witnesses)
+                                .withPatience(Cluster.PATIENCE)
                                 .boundToThisProcess()
                                 .withTunnel(System.getenv(ENCRYPTED) != null)));
     }
