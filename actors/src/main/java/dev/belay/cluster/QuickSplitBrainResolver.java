@@ -215,8 +215,8 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         }
 
         /**
-         * The nodes that this decision downs; empty when Pekko finds no answer, so that what Pekko
-         * does then stays its own.
+         * Lists the nodes that this decision downs, which may be none. There is no list when Pekko
+         * finds no answer: Pekko's own handling of that then applies.
          */
         private Optional<java.util.Set<UniqueAddress>> nodesToDown(
                 DowningStrategy.Decision decision) {

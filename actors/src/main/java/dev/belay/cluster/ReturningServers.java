@@ -14,7 +14,7 @@ import org.apache.pekko.actor.setup.Setup;
  * the cut is over.
  */
 public final class ReturningServers extends Setup {
-    /** After a cut of three seconds, TCP tries again in a little more than three further ones. */
+    /** TCP repeats a lost packet after about 3 s, and next after 6 s. This outlasts that gap. */
     static final Duration UNTIL_HEARTBEATS = Duration.ofSeconds(5);
 
     /**

@@ -203,8 +203,9 @@ final class ClusterJoiner {
     }
 
     /**
-     * Lists the voters that this node takes for members. Only its own ears tell who answers:
-     * Pekko's list of the unreachable also has those whom a node missed that has long ended.
+     * Lists the voters that this node takes for members. A voter answers if this node itself hears
+     * it. Pekko's list of the unreachable would not do, as it keeps what a node reported before it
+     * ended.
      */
     private List<LeftBehind.Fellow> votersHere() {
         var cluster = Cluster.get(system);

@@ -45,8 +45,9 @@ final class LeftBehind {
     }
 
     /**
-     * What becomes of a silent voter is decided elsewhere, so it counts. But beside a stranger it
-     * may be the one that took this node in and then ended, and nobody would ever take it out.
+     * Counts the voters that are members here. A silent one counts, as the resolver decides about
+     * it. But if another voter answers and ignores this node, the silent one may have taken this
+     * node in and then ended. Nobody would ever take it out, so only those that listen count then.
      */
     private static long members(Collection<Fellow> fellows) {
         return fellows.stream().anyMatch(Fellow::isStranger)

@@ -162,7 +162,10 @@ public record Presence(
                 away);
     }
 
-    /** One that has been out of the cluster for too long gains nothing more by it. */
+    /**
+     * Tells whether the process of a missing server has answered for long. That stops counting
+     * after {@link #TOGETHER_AGAIN}, so that a server that never joins is lost in the end.
+     */
     private boolean isSteady(Duration now) {
         return node.result() == ConnectResult.ANSWERED
                 && isOver(now, node.first().since(), STEADY)
