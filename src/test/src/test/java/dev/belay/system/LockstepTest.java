@@ -100,28 +100,22 @@ class LockstepTest {
     void aQemuThatDiesInTheMiddleOfARaiseIsRaisedAgain() {
         lower();
         var lines = twin.append();
-        var boot = twin.guest().bootId();
+        var boot = twin.guest().bootId().orElseThrow();
+        // It is looked up now, as the raise may be over within a second.
+        var qemu = ProcessHandle.of(twin.qemu(twin.primary()).pid()).orElseThrow();
         try (var gates = new OpenGates(LAB.lab(), VM)) {
             post("/protect?level=system");
             await().atMost(Cluster.PATIENCE)
                     .pollInterval(Duration.ofMillis(10))
                     .ignoreExceptions()
                     .until(() -> twin.view().path("progress").path("percent").asInt() > 0);
-            twin.signal(twin.primary(), "KILL");
-            await().atMost(Cluster.PATIENCE)
-                    .until(twin.guest()::bootId, now -> now.isPresent() && !now.equals(boot));
-            assertThat(twin.append()).as("number of the next line").isEqualTo(lines + 1);
+            qemu.destroyForcibly();
             twin.awaitLockstep();
             gates.check();
         }
-        twin.connectAnew();
-        // It may have been raised while it booted, which an emulated second copy does not survive.
-        twin.goesUnnoticed(
-                () -> {
-                    lower();
-                    post("/protect?level=system");
-                },
-                twin.primary());
+        letItBootAlone();
+        assertThat(twin.guest().bootId().orElseThrow()).isNotEqualTo(boot);
+        assertThat(twin.append()).as("number of the next line").isEqualTo(lines + 1);
     }
 
     /** Otherwise each checkpoint waits 40 ms for an acknowledgement of TCP. */
@@ -180,12 +174,9 @@ class LockstepTest {
                 .ignoreExceptions()
                 .until(() -> twin.view().path("state").asText().equals("Stopped"));
         post("/start");
-        long written = lines;
-        await().atMost(Cluster.PATIENCE)
-                .ignoreExceptions()
-                .untilAsserted(() -> assertThat(twin.guest().lines()).isEqualTo(written));
         twin.awaitLockstep();
-        twin.connectAnew();
+        letItBootAlone();
+        assertThat(twin.guest().lines()).isEqualTo(lines);
     }
 
     @Test
@@ -401,6 +392,18 @@ class LockstepTest {
         await().atMost(Cluster.PATIENCE.multipliedBy(2))
                 .ignoreExceptions()
                 .untilAsserted(() -> assertThat(cluster.journalLeader()).isIn(nodes));
+    }
+
+    /**
+     * Raises the VM anew once its guest has booted. In lockstep an emulated guest boots several
+     * times slower, for minutes on a busy machine, and its second copy may not survive that.
+     */
+    private static void letItBootAlone() {
+        lower();
+        cluster.awaitAnswer(twin.guest());
+        post("/protect?level=system");
+        twin.awaitLockstep();
+        twin.connectAnew();
     }
 
     private static void lower() {

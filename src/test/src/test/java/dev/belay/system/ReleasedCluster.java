@@ -24,14 +24,18 @@ import java.util.stream.Stream;
 import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
 
 /**
  * A cluster of a released version lost its power, and its nodes come back with this version:
  * nothing that it stored is lost. See {@code released/README.md} in this module's resources.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 abstract class ReleasedCluster {
     private static final Path RELEASED = Path.of("src/test/resources/released");
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -66,6 +70,9 @@ abstract class ReleasedCluster {
                     "vms",
                     "secondaries",
                     "explanation");
+
+    /** Each release has stored one VM at level SYSTEM, by this name. */
+    private static final String TWIN = "twin";
 
     /** From where the guests are asked. */
     private static final String NEIGHBOUR = "witness";
@@ -201,8 +208,16 @@ abstract class ReleasedCluster {
         }
     }
 
+    /**
+     * It comes last, as it lowers a level: in lockstep an emulated guest may take minutes to boot
+     * on a busy machine.
+     */
     @Test
+    @Order(Order.DEFAULT + 1)
     void theVmsRunWithAllTheirLines() throws IOException {
+        awaitThat(() -> assertThat(cluster.vm(TWIN).path("state").asText()).isEqualTo("Lockstep"));
+        cluster.lab().post("/api/v1/vms/" + TWIN + "/protect?level=restart");
+
         for (var words : stored.disks()) {
             awaitThat(() -> {
                 var address = cluster.vm(words[0]).path("address").asText();
