@@ -41,7 +41,6 @@ class ThirdServerTest {
     @AfterEach
     void nothingWasNoticedAndAllIsProtectedAgain() {
         twin.awaitAllIsWell();
-        twin.assertFlawless();
     }
 
     @Test

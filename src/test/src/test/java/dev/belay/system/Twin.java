@@ -81,6 +81,12 @@ final class Twin implements AutoCloseable {
         lab.awaitReady(Cluster.PATIENCE);
         awaitLockstep();
         assertThat(guest.append("after")).isPresent();
+        var seen = client.seen();
+        if (!seen.isFlawless()) {
+            // Otherwise all later tests of the class would fail with this one.
+            connectAnew();
+        }
+        assertFlawless(seen);
     }
 
     /**
@@ -99,6 +105,7 @@ final class Twin implements AutoCloseable {
         var seen = client.seen();
         event.run();
         await().atMost(Cluster.PATIENCE)
+                .failFast(() -> assertFlawless())
                 .ignoreExceptions()
                 .untilAsserted(() -> {
                     var vm = view();
@@ -122,9 +129,11 @@ final class Twin implements AutoCloseable {
     }
 
     void assertFlawless() {
-        assertThat(client.seen())
-                .as("what the client of %s saw", VM)
-                .matches(SteadyClient.Seen::isFlawless);
+        assertFlawless(client.seen());
+    }
+
+    private static void assertFlawless(SteadyClient.Seen seen) {
+        assertThat(seen).as("what the client of %s saw", VM).matches(SteadyClient.Seen::isFlawless);
     }
 
     /** After what ends every connection. */
