@@ -35,15 +35,13 @@ final class DiskReader {
     void read() {
         if (cluster.servers().isEmpty()) {
             progress.say("reading the disks");
-            cluster.guests().forEach(guest -> read(guest, ""));
+            readAll("");
         }
         for (var off : cluster.servers()) {
             progress.say("reading the disks while nothing runs on " + off);
             var vacated = cluster.vacate(off);
             try {
-                for (var guest : cluster.guests()) {
-                    read(guest, off);
-                }
+                readAll(off);
             } finally {
                 insist("use of " + off, vacated);
             }
@@ -51,7 +49,13 @@ final class DiskReader {
         }
     }
 
-    private void read(Guest guest, String off) {
+    /** All guests are started anew before the first one is read, so that they boot side by side. */
+    private void readAll(String off) {
+        cluster.guests().forEach(guest -> restart(guest, off));
+        cluster.guests().forEach(guest -> read(guest, off));
+    }
+
+    private void restart(Guest guest, String off) {
         var path = "/api/v1/vms/" + guest.name();
         expect(guest.name() + " to run elsewhere", () -> runsWithout(path, off));
         try {
@@ -60,6 +64,10 @@ final class DiskReader {
         } finally {
             insist(path + "/start", () -> cluster.post(path + "/start"));
         }
+    }
+
+    private void read(Guest guest, String off) {
+        var path = "/api/v1/vms/" + guest.name();
         expect(guest.name() + " to run", () -> runsWithout(path, off));
         var server = cluster.get(path).orElseThrow().path("primary").asText();
         expect("the disk of " + guest.name(), guest.language().boot(), () -> isRead(guest, server));
