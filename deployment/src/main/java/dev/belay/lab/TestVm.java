@@ -104,7 +104,8 @@ public record TestVm(
     /**
      * Lets the VM boot the test guest. That needs {@code no_timer_check}: an emulated guest on a
      * busy machine gets too little of a processor, while its kernel tries the timer, to hear it; it
-     * then ends with "IO-APIC + timer doesn't work".
+     * then ends with "IO-APIC + timer doesn't work". With {@code cryptomgr.notests} its kernel does
+     * not test its ciphers, which takes a tenth of the boot.
      */
     private void boot(ObjectNode spec, LabState lab, String address) {
         spec.put("kernel", image(lab, "BELAY_GUEST_KERNEL"));
@@ -112,7 +113,7 @@ public record TestVm(
         spec.put(
                 "commandLine",
                 "console=ttyS0 quiet panic=-1 no_timer_check tsc=unstable sysctl.net.ipv4.tcp_syncookies=2"
-                        + " belay.name="
+                        + " cryptomgr.notests belay.name="
                         + name
                         + " belay.ip="
                         + address
