@@ -62,7 +62,9 @@ class CalmTest {
         assumeThat(lost).as("when its server was lost, on a busy machine").isBefore(until);
     }
 
+    /** The test is deep, as it needs three failovers; {@code ServerCalmTest} has the rule. */
     @Test
+    @Tag("deep")
     void aServerThatIsLostThreeTimesGetsOnlyWhatNoOtherOneCanTake() {
         var flapping = cluster.lab().servers().getFirst();
         while (!cluster.node(flapping).path("state").asText().equals("quarantined")) {

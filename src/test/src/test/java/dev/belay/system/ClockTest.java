@@ -24,8 +24,12 @@ class ClockTest {
 
     private final Cluster cluster = new Cluster(LAB.lab());
 
-    /** One process after the other is replaced, so that none is left that was there. */
+    /**
+     * One process after the other is replaced, so that none is left that was there. The test is
+     * deep, as it waits for that time; {@code DisarmCountdownTest} has the rule.
+     */
     @Test
+    @Tag("deep")
     void aDisarmingLastsItsTimeWhateverTheClocksSay() {
         var lab = cluster.lab();
         var ahead = Duration.ofHours(2);

@@ -49,7 +49,9 @@ class FenceAgentTest {
         }
     }
 
+    /** The test is deep, as an agent that hangs takes the same way, and each needs a lab. */
     @Test
+    @Tag("deep")
     void anAgentThatIsMissingDelaysNothingAndTheReportSaysSo() {
         try (var lab = lab(Fence.MISSING)) {
             assertThat(reportOfAPowerCut(lab))
@@ -61,9 +63,11 @@ class FenceAgentTest {
 
     /**
      * The one way to make Belay run a VM twice, for as long as the lease of the server that lives
-     * lasts. Nothing can be done about it, but afterwards everybody can see who was believed.
+     * lasts. Nothing can be done about it, but afterwards everybody can see who was believed. The
+     * test is deep, as {@code ChaosTest} has such an agent, too.
      */
     @Test
+    @Tag("deep")
     void anAgentThatLiesIsBelievedAndTheReportShowsIt() {
         try (var lab = lab(Fence.LIES)) {
             var cluster = new Cluster(lab);

@@ -12,8 +12,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Servers whose QEMU is not where their configuration says, or not as good as the others'. */
+/**
+ * Servers whose QEMU is not where their configuration says, or not as good as the others'. The
+ * class is deep, as it starts many nodes to see a few refusals.
+ */
 @Tag("system")
+@Tag("deep")
 class MissingQemuTest {
     @RegisterExtension
     static final LabExtension LAB =

@@ -149,7 +149,9 @@ class NodeIdentityTest {
         List.of("kept", "meanwhile").forEach(cluster::delete);
     }
 
+    /** The test is deep, as {@code FullDiskTest} fills the disk of a real voter, too. */
     @Test
+    @Tag("deep")
     void aServerWhoseJournalsDiskIsFullSaysSoAndIsBackWhenThereIsRoom() throws Exception {
         var running = run("wet");
         var server = cluster.other(cluster.server("wet"));

@@ -77,7 +77,9 @@ class ProcessLossTest {
         return Integer.parseInt(group.substring(group.lastIndexOf(' ') + 1));
     }
 
+    /** The test is deep, as it repeats what the test of one death shows. */
     @Test
+    @Tag("deep")
     void aNodesProcessMayDieThreeTimesInARow() {
         var guest = cluster.create("sturdy", TestVm.Disk.SHARED);
         var server = cluster.server("sturdy");
@@ -155,7 +157,12 @@ class ProcessLossTest {
         cluster.delete("killed");
     }
 
+    /**
+     * The test is deep, as {@code RealQemuTest} has a real panic, and the start is the same as
+     * after the death of QEMU.
+     */
     @Test
+    @Tag("deep")
     void aVmWhoseKernelPanicsStartsAgain() {
         var guest = cluster.create("panics", TestVm.Disk.EPHEMERAL);
         var epoch = cluster.epoch("panics");
@@ -169,7 +176,9 @@ class ProcessLossTest {
         cluster.delete("panics");
     }
 
+    /** The test is deep, as {@link MirrorTest} stops and starts a VM, too. */
     @Test
+    @Tag("deep")
     void aStoppedVmStaysStoppedAndStartsWhenToldTo() {
         var guest = cluster.create("stopped", TestVm.Disk.EPHEMERAL);
         Api.call(cluster.lab(), "POST", "/api/v1/vms/stopped/stop", "");

@@ -76,8 +76,12 @@ class ShortLossTest {
         theSwitchRestarts();
     }
 
-    /** The other nodes start anew meanwhile, and may found another cluster than theirs. */
+    /**
+     * The other nodes start anew meanwhile, and may found another cluster than theirs. The test is
+     * deep, as it repeats the one before with another placement.
+     */
     @Test
+    @Tag("deep")
     void soDoThoseThatAreAllOnOneServer() {
         var emptied = cluster.server("copied");
         cluster.tell(emptied, "/maintenance");

@@ -14,8 +14,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A server with several VMs is lost, and the other one starts one at a time. */
+/**
+ * A server with several VMs is lost, and the other one starts one at a time. The class is deep, as
+ * it needs a lab of its own, and the order also has a test in {@code actors}.
+ */
 @Tag("system")
+@Tag("deep")
 class StartQueueTest {
     private static final int VMS = 8;
 

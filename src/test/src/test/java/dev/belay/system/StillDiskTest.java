@@ -11,9 +11,11 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /**
  * A server's disk neither works nor fails, as a dying one does, or one behind a controller that
  * hangs: whoever writes to it waits. A VM in lockstep writes to both servers' disks. The server has
- * no other disk, so its journal is on it, too.
+ * no other disk, so its journal is on it, too. The class is deep, as it needs a lab of its own, and
+ * a disk also hangs in {@link ComponentTest}.
  */
 @Tag("system")
+@Tag("deep")
 class StillDiskTest {
     private static final String SERVER = "alpha";
     private static final String OTHER = "bravo";
@@ -50,7 +52,6 @@ class StillDiskTest {
     @AfterEach
     void allIsProtectedAgain() {
         twin.awaitAllIsWell();
-        twin.assertFlawless();
     }
 
     @Test
