@@ -132,12 +132,8 @@ class ControlPlaneLossTest {
         cluster.delete("phoenix");
     }
 
-    /**
-     * As with a UPS. The last server's guest would be killed if the others were gone before it. The
-     * test is deep, as it starts all nodes anew; {@code LastVoteTest} has the rule.
-     */
+    /** As with a UPS. The last server's guest would be killed if the others were gone before it. */
     @Test
-    @Tag("deep")
     void machinesThatShutDownTogetherKeepTheirVotesForTheLastGuest() {
         var guest = cluster.create("last", TestVm.Disk.SHARED);
         var server = cluster.server("last");

@@ -62,12 +62,12 @@ record Guest(String address, int timeoutMillis) {
             var in =
                     new BufferedReader(
                             new InputStreamReader(socket.getInputStream(), StandardCharsets.UTF_8));
-            if (!line.isEmpty()) {
-                if (port == 9) {
-                    in.readLine();
-                }
-                socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.UTF_8));
+            if (port == 9 && !line.isEmpty()) {
+                in.readLine();
             }
+            // An empty line is sent, too. A checkpoint may cost the last packet of the handshake,
+            // and a guest with SYN cookies then learns of the connection only by its first data.
+            socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.UTF_8));
             return Optional.ofNullable(in.readLine());
         } catch (IOException e) {
             return Optional.empty();

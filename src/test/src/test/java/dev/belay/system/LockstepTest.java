@@ -110,11 +110,29 @@ class LockstepTest {
                     .ignoreExceptions()
                     .until(() -> twin.view().path("progress").path("percent").asInt() > 0);
             qemu.destroyForcibly();
+            await().atMost(Cluster.PATIENCE)
+                    .untilAsserted(() ->
+                            assertThat(twin.qemus())
+                                    .hasSize(2)
+                                    .noneMatch(copy -> copy.pid() == qemu.pid()));
             twin.awaitLockstep();
             gates.check();
         }
-        letItBootAlone();
+        raiseAnewAfterTheBoot();
         assertThat(twin.guest().bootId().orElseThrow()).isNotEqualTo(boot);
+        assertThat(twin.append()).as("number of the next line").isEqualTo(lines + 1);
+    }
+
+    /** The test is deep, as such a boot may take minutes on a busy machine. */
+    @Test
+    @Tag("deep")
+    void aGuestThatBootsInLockstepAnswers() {
+        var lines = twin.append();
+
+        bootIntoLockstep();
+
+        await().atMost(Cluster.PATIENCE.multipliedBy(3)).until(twin.guest()::answers);
+        raiseAnewAfterTheBoot();
         assertThat(twin.append()).as("number of the next line").isEqualTo(lines + 1);
     }
 
@@ -169,13 +187,8 @@ class LockstepTest {
         }
         // It goes on there, and what it only remembers does not count.
         twin.goesOn(() -> twin.signal(primary, "KILL"), secondary);
-        post("/stop?kill=true");
-        await().atMost(Cluster.PATIENCE)
-                .ignoreExceptions()
-                .until(() -> twin.view().path("state").asText().equals("Stopped"));
-        post("/start");
-        twin.awaitLockstep();
-        letItBootAlone();
+        bootIntoLockstep();
+        raiseAnewAfterTheBoot();
         assertThat(twin.guest().lines()).isEqualTo(lines);
     }
 
@@ -394,11 +407,21 @@ class LockstepTest {
                 .untilAsserted(() -> assertThat(cluster.journalLeader()).isIn(nodes));
     }
 
+    /** Returns while the guest may still be booting. */
+    private static void bootIntoLockstep() {
+        post("/stop?kill=true");
+        await().atMost(Cluster.PATIENCE)
+                .ignoreExceptions()
+                .until(() -> twin.view().path("state").asText().equals("Stopped"));
+        post("/start");
+        twin.awaitLockstep();
+    }
+
     /**
-     * Raises the VM anew once its guest has booted. In lockstep an emulated guest boots several
-     * times slower, for minutes on a busy machine, and its second copy may not survive that.
+     * Lets the guest end its boot on one server. In lockstep an emulated guest boots slower, for
+     * minutes on a busy machine, and its second copy may not survive that.
      */
-    private static void letItBootAlone() {
+    private static void raiseAnewAfterTheBoot() {
         lower();
         cluster.awaitAnswer(twin.guest());
         post("/protect?level=system");

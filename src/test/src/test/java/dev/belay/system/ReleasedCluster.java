@@ -215,7 +215,16 @@ abstract class ReleasedCluster {
     @Test
     @Order(Order.DEFAULT + 1)
     void theVmsRunWithAllTheirLines() throws IOException {
-        awaitThat(() -> assertThat(cluster.vm(TWIN).path("state").asText()).isEqualTo("Lockstep"));
+        var then =
+                stored.lines("vms.jsonl").stream()
+                        .filter(vm -> vm.path("name").asText().equals(TWIN))
+                        .findFirst()
+                        .orElseThrow();
+        awaitThat(() -> {
+            var now = cluster.vm(TWIN);
+            assertThat(now.path("state").asText()).isEqualTo("Lockstep");
+            assertThat(now.path("epoch").asLong()).isGreaterThan(then.path("epoch").asLong());
+        });
         cluster.lab().post("/api/v1/vms/" + TWIN + "/protect?level=restart");
 
         for (var words : stored.disks()) {

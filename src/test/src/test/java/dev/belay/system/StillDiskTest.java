@@ -11,11 +11,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /**
  * A server's disk neither works nor fails, as a dying one does, or one behind a controller that
  * hangs: whoever writes to it waits. A VM in lockstep writes to both servers' disks. The server has
- * no other disk, so its journal is on it, too. The class is deep, as it needs a lab of its own, and
- * a disk also hangs in {@link ComponentTest}.
+ * no other disk, so its journal is on it, too.
  */
 @Tag("system")
-@Tag("deep")
 class StillDiskTest {
     private static final String SERVER = "alpha";
     private static final String OTHER = "bravo";
@@ -52,6 +50,7 @@ class StillDiskTest {
     @AfterEach
     void allIsProtectedAgain() {
         twin.awaitAllIsWell();
+        twin.assertFlawless();
     }
 
     @Test

@@ -79,6 +79,9 @@ final class Twin implements AutoCloseable {
             lab.heal(node);
         }
         lab.awaitReady(Cluster.PATIENCE);
+        if (!view().path("level").asText().equals("SYSTEM")) {
+            lab.post("/api/v1/vms/" + VM + "/protect?level=system");
+        }
         awaitLockstep();
         assertThat(guest.append("after")).isPresent();
         var seen = client.seen();
