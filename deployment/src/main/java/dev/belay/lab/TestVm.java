@@ -104,8 +104,8 @@ public record TestVm(
     /**
      * Lets the VM boot the test guest. That needs {@code no_timer_check}: an emulated guest on a
      * busy machine gets too little of a processor, while its kernel tries the timer, to hear it; it
-     * then ends with "IO-APIC + timer doesn't work". With {@code cryptomgr.notests} its kernel does
-     * not test its ciphers, which takes a tenth of the boot.
+     * then ends with "IO-APIC + timer doesn't work". With {@code cryptomgr.notests} it boots a
+     * tenth sooner, as its kernel does not test its ciphers.
      */
     private void boot(ObjectNode spec, LabState lab, String address) {
         spec.put("kernel", image(lab, "BELAY_GUEST_KERNEL"));

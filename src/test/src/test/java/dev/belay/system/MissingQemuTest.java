@@ -14,7 +14,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
  * Servers whose QEMU is not where their configuration says, or not as good as the others'. The
- * class is deep, as it starts many nodes to see a few refusals.
+ * class is deep, as each case needs a new process of a node, and a server seldom has such a QEMU.
  */
 @Tag("system")
 @Tag("deep")

@@ -107,7 +107,7 @@ class OutOfReachTest {
     /**
      * Each of them runs something besides, for which one alone would be fenced. Both at once are
      * more likely the network, and whoever looks is told so. The test is deep, as it is the longest
-     * here; {@code VanishedTest} has the rule.
+     * here; {@code ServerLifeTest} has the rule.
      */
     @Test
     @Tag("deep")

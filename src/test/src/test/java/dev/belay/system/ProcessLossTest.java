@@ -77,7 +77,9 @@ class ProcessLossTest {
         return Integer.parseInt(group.substring(group.lastIndexOf(' ') + 1));
     }
 
-    /** The test is deep, as it repeats what the test of one death shows. */
+    /**
+     * The test is deep, as one such death has a test of its own, here and in {@link MirrorTest}.
+     */
     @Test
     @Tag("deep")
     void aNodesProcessMayDieThreeTimesInARow() {

@@ -78,7 +78,7 @@ class ShortLossTest {
 
     /**
      * The other nodes start anew meanwhile, and may found another cluster than theirs. The test is
-     * deep, as it repeats the one before with another placement.
+     * deep, as it waits for a second restart of the switch.
      */
     @Test
     @Tag("deep")

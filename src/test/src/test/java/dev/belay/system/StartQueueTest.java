@@ -16,7 +16,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
  * A server with several VMs is lost, and the other one starts one at a time. The class is deep, as
- * it needs a lab of its own, and the order also has a test in {@code actors}.
+ * it needs a lab of its own, and {@code decision.server.StartQueueTest} holds the order.
  */
 @Tag("system")
 @Tag("deep")

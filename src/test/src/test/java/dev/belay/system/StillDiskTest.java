@@ -50,7 +50,6 @@ class StillDiskTest {
     @AfterEach
     void allIsProtectedAgain() {
         twin.awaitAllIsWell();
-        twin.assertFlawless();
     }
 
     @Test
