@@ -70,7 +70,10 @@ final class Twin implements AutoCloseable {
                 });
     }
 
-    /** After whatever a test did to the lab, and left when it failed. */
+    /**
+     * Mends whatever a test did to the lab, and left when it failed. A lowered level or a broken
+     * connection is mended first and reported then, so that later tests do not fail with it.
+     */
     void awaitAllIsWell() {
         var lab = cluster.lab();
         for (var node : lab.nodes()) {
@@ -79,17 +82,18 @@ final class Twin implements AutoCloseable {
             lab.heal(node);
         }
         lab.awaitReady(Cluster.PATIENCE);
-        if (!view().path("level").asText().equals("SYSTEM")) {
+        var level = view().path("level").asText();
+        if (!level.equals("SYSTEM")) {
             lab.post("/api/v1/vms/" + VM + "/protect?level=system");
         }
         awaitLockstep();
         assertThat(guest.append("after")).isPresent();
         var seen = client.seen();
         if (!seen.isFlawless()) {
-            // Otherwise all later tests of the class would fail with this one.
             connectAnew();
         }
         assertFlawless(seen);
+        assertThat(level).as("level at which %s was left", VM).isEqualTo("SYSTEM");
     }
 
     /**
