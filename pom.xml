@@ -494,7 +494,7 @@
     <profile>
       <id>real</id>
       <properties>
-        <!-- The launcher's option deep takes also these, which only a release needs. -->
+        <!-- The launcher's option deep takes also these, which take long and rarely fail. -->
         <excludedGroups>deep</excludedGroups>
         <system.tests.off>false</system.tests.off>
       </properties>

@@ -26,7 +26,7 @@ class ClockTest {
 
     /**
      * One process after the other is replaced, so that none is left that was there. The test is
-     * deep, as it waits for that time; {@code ClusterEntityTest} has the rule.
+     * deep, as it waits until the disarming ends; {@code ClusterEntityTest} has the rule.
      */
     @Test
     @Tag("deep")

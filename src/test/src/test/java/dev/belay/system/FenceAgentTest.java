@@ -49,7 +49,10 @@ class FenceAgentTest {
         }
     }
 
-    /** The test is deep, as an agent that hangs takes the same way, and each needs a lab. */
+    /**
+     * The test is deep, as it needs a lab of its own, and the test of an agent that hangs shows the
+     * same failover.
+     */
     @Test
     @Tag("deep")
     void anAgentThatIsMissingDelaysNothingAndTheReportSaysSo() {

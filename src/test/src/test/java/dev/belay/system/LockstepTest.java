@@ -101,7 +101,7 @@ class LockstepTest {
         lower();
         var lines = twin.append();
         var boot = twin.guest().bootId().orElseThrow();
-        // It is looked up now, as the raise may be over within a second.
+        // The process is looked up now, as the raise may be over within a second.
         var qemu = ProcessHandle.of(twin.qemu(twin.primary()).pid()).orElseThrow();
         try (var gates = new OpenGates(LAB.lab(), VM)) {
             post("/protect?level=system");
@@ -407,7 +407,7 @@ class LockstepTest {
                 .untilAsserted(() -> assertThat(cluster.journalLeader()).isIn(nodes));
     }
 
-    /** Returns while the guest may still be booting. */
+    /** Reboots the VM, and returns once it is in lockstep. Its guest may still be booting then. */
     private static void bootIntoLockstep() {
         post("/stop?kill=true");
         await().atMost(Cluster.PATIENCE)

@@ -209,8 +209,8 @@ abstract class ReleasedCluster {
     }
 
     /**
-     * It comes last, as it lowers a level: in lockstep an emulated guest may take minutes to boot
-     * on a busy machine.
+     * This test comes last, as it lowers a level: in lockstep an emulated guest may take minutes to
+     * boot on a busy machine.
      */
     @Test
     @Order(Order.DEFAULT + 1)
