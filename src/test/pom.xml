@@ -32,6 +32,14 @@
     </dependency>
   </dependencies>
   <build>
+    <!-- Benchmarks, chaos and the explorer: developer tools that are not part of the product. -->
+    <sourceDirectory>tools</sourceDirectory>
+    <testSourceDirectory>java</testSourceDirectory>
+    <testResources>
+      <testResource>
+        <directory>resources</directory>
+      </testResource>
+    </testResources>
     <plugins>
       <!-- What only those need who measure and search. The launcher finds it there. -->
       <plugin>

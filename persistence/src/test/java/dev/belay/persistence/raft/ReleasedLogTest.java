@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class ReleasedLogTest {
     private static final Path RELEASED =
-            Path.of("../src/test/src/test/resources/released").toAbsolutePath();
+            Path.of("../src/test/releases").toAbsolutePath();
 
     @TempDir Path folder;
 

@@ -13,7 +13,7 @@ import java.nio.file.Path;
  */
 public final class ReleasedBuild extends URLClassLoader {
     private static final Path RELEASED =
-            Path.of("../src/test/src/test/resources/released").toAbsolutePath();
+            Path.of("../src/test/releases").toAbsolutePath();
 
     private ReleasedBuild(URL... jars) {
         super("released", jars, ReleasedBuild.class.getClassLoader());

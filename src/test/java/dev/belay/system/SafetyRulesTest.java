@@ -51,8 +51,10 @@ class SafetyRulesTest {
     /** Not all there is: builds may run in it. */
     private static List<Path> folders() throws IOException {
         try (var modules = Files.list(ROOT)) {
-            return Stream.concat(modules, Stream.of(ROOT.resolve("src/test")))
-                    .flatMap(module -> Stream.of(module.resolve("src"), module.resolve("leash")))
+            return Stream.concat(modules, Stream.of(ROOT))
+                    .flatMap(module ->
+                            Stream.of("src/main", "src/test/java", "src/test/tools", "leash")
+                                    .map(module::resolve))
                     .filter(Files::isDirectory)
                     .toList();
         }

@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * you keep it.
  */
 class ScenariosTest {
-    private static final Path FOLDER = Path.of("src/test/scenarios");
+    private static final Path FOLDER = Path.of("scenarios");
 
     static List<Path> situations() throws IOException {
         try (var folders = Files.list(FOLDER)) {

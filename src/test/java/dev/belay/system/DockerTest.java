@@ -74,7 +74,7 @@ class DockerTest {
         // Beside an engine of its own there is no network to fetch it by.
         Script.run("../../deployment/docker/build.sh", "--system");
         Script.run(
-                "src/test/resources/docker-engine.sh",
+                "resources/docker-engine.sh",
                 MADE.resolve("builder").toString(),
                 "%s/belay package --only image --out %s"
                         .formatted(Path.of("../..").toAbsolutePath().normalize(), PACKAGES));
@@ -89,7 +89,7 @@ class DockerTest {
     void aContainerIsAMachine() throws IOException {
         var shown =
                 Script.run(
-                        "src/test/resources/docker-engine.sh",
+                        "resources/docker-engine.sh",
                         MADE.resolve("engine").toString(),
                         WORDS
                                 + """
@@ -144,7 +144,7 @@ class DockerTest {
     void clientsHearAVmThroughDockersFirewall() throws IOException {
         var shown =
                 Script.run(
-                        "src/test/resources/docker-engine.sh",
+                        "resources/docker-engine.sh",
                         MADE.resolve("firewall").toString(),
                         """
                         # Another machine, by a port of br0. Its process is $other then.
@@ -191,7 +191,7 @@ class DockerTest {
     void aVmRunsOnWhileAllContainersGetAnotherImage() throws IOException {
         var shown =
                 Script.run(
-                        "src/test/resources/docker-engine.sh",
+                        "resources/docker-engine.sh",
                         MADE.resolve("engine").toString(),
                         WORDS
                                 + """

@@ -7,10 +7,10 @@
 # What runs in there has processes, mounts and networks of its own, which go when the script ends, however it ends:
 # what is left is a folder.
 set -euo pipefail
-deployment=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../../../../deployment" && pwd -P)
+deployment=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../../deployment" && pwd -P)
 
 make_root() { # <root>
-  # shellcheck source-path=SCRIPTDIR source=../../../../../deployment/setup/lib.sh
+  # shellcheck source-path=SCRIPTDIR source=../../../deployment/setup/lib.sh
   . "$deployment/setup/lib.sh"
   "$deployment/setup/packages.sh" debootstrap
   # Nobody needs this system after a power cut.

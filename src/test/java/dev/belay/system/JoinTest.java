@@ -22,7 +22,7 @@ class JoinTest {
     @Test
     void machinesJoinAndLeaveAndAPersonLogsIn(@TempDir Path folder) throws IOException {
         var said =
-                Script.run("src/test/resources/join/cluster.sh", "../../belay", folder.toString());
+                Script.run("resources/join/cluster.sh", "../../belay", folder.toString());
 
         MEMBER.matcher(said).results().forEach(took -> System.err.println(took.group()));
         assertThat(said)

@@ -4,7 +4,7 @@
 #
 # usage: installations.sh FOLDER JARS NODE…      JARS: the released ones. FOLDER/node is the program of all nodes then
 set -euo pipefail
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../../../.." && pwd -P)
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd -P)
 folder=$1
 released=$2
 shift 2

@@ -37,7 +37,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 abstract class ReleasedCluster {
-    private static final Path RELEASED = Path.of("src/test/resources/released");
+    private static final Path RELEASED = Path.of("releases");
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /** Of a VM: what follows from where it is. The rest never changes by itself. */

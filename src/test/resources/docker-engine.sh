@@ -4,8 +4,8 @@
 #
 # usage: docker-engine.sh FOLDER SCRIPT      `docker` and `docker-compose` work in it. Ends after 15 minutes at the latest
 set -euo pipefail
-deployment=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../../../../deployment" && pwd -P)
-# shellcheck source=../../../../../deployment/setup/lib.sh
+deployment=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../../deployment" && pwd -P)
+# shellcheck source=../../../deployment/setup/lib.sh
 . "$deployment/setup/lib.sh"
 compose=$belay_cache/docker-compose-1
 

@@ -63,8 +63,8 @@ class DocumentsTest {
     private static Set<String> tests() throws IOException {
         try (var modules = Files.list(ROOT)) {
             // Not all there is: builds may run in it.
-            return Stream.concat(Stream.of(ROOT.resolve("src/test")), modules)
-                    .map(module -> module.resolve("src/test"))
+            return Stream.concat(Stream.of(ROOT), modules)
+                    .map(module -> module.resolve("src/test/java"))
                     .filter(Files::isDirectory)
                     .flatMap(DocumentsTest::files)
                     .map(file -> file.getFileName().toString())

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("system")
 @Tag("deep")
 class UpdateTest {
-    private static final String RELEASED = "src/test/resources/released/75f8453a/jars";
+    private static final String RELEASED = "releases/75f8453a/jars";
 
     @TempDir static Path folder;
 
@@ -39,7 +39,7 @@ class UpdateTest {
             Script.run(
                     "env",
                     "JAVA_HOME=" + System.getProperty("java.home"),
-                    "src/test/resources/installations.sh",
+                    "resources/installations.sh",
                     folder.toString(),
                     RELEASED,
                     "alpha",

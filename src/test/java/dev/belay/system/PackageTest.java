@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 class PackageTest {
     private static final Path MADE = Path.of("target/package-test").toAbsolutePath();
     private static final Path ROOT = MADE.resolve("root");
-    private static final String SCRIPT = "src/test/resources/clean-root.sh";
+    private static final String SCRIPT = "resources/clean-root.sh";
 
     @BeforeAll
     static void install() throws IOException {
@@ -34,8 +34,8 @@ class PackageTest {
                 packages.toString());
         Script.run(SCRIPT, "make", ROOT.toString());
         Script.run(
-                "src/test/resources/released-package.sh",
-                "src/test/resources/released/75f8453a",
+                "releases-package.sh",
+                "releases/75f8453a",
                 packages.resolve("stage").toString(),
                 ROOT.resolve("root/released.deb").toString());
         try (var made = Files.newDirectoryStream(packages, "*.deb")) {

@@ -24,9 +24,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("deep")
 class RollingUpdateTest {
     private static final Path RELEASED =
-            Path.of("src/test/resources/released/75f8453a/jars").toAbsolutePath();
+            Path.of("releases/75f8453a/jars").toAbsolutePath();
     private static final Path PROGRAM =
-            Path.of("src/test/resources/released/either.sh").toAbsolutePath();
+            Path.of("resources/either.sh").toAbsolutePath();
     private static final Path PRESENT = Path.of("../../target/lib").toAbsolutePath().normalize();
     private static final String WITNESS = "witness";
 
