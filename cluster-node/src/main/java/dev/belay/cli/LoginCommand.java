@@ -186,6 +186,7 @@ final class LoginCommand implements Callable<Integer> {
             body.put("name", user.isPresent() ? user.get() : line(lines, "Name: "));
             body.put("password", password(lines, "Password: "));
         } else {
+            // Nodes of 0.2.0 refuse the fingerprint after the dot.
             body.put("invitation", word.replaceFirst("\\..*", ""));
             var chosen = password(lines, "New password: ");
             if (terminal().isPresent() && !chosen.equals(password(lines, "The same again: "))) {

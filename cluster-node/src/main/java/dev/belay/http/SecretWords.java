@@ -32,9 +32,15 @@ final class SecretWords {
         return new BigInteger(bits, RANDOM).toString(Character.MAX_RADIX);
     }
 
-    /** The same for an invitation, however somebody has typed it. */
+    /**
+     * Returns the secret of an invitation as somebody has typed or pasted it: alone, or at the end
+     * of the line that {@code belay user add} printed. The certificate's fingerprint after the dot
+     * is for the client, and no part of the secret.
+     */
     static Secret ofInvitation(String typed) {
-        return secret(typed.replace("-", "").strip().toLowerCase(Locale.ROOT));
+        var line = typed.strip();
+        var code = line.substring(line.lastIndexOf(' ') + 1).replaceFirst("\\..*", "");
+        return secret(code.replace("-", "").toLowerCase(Locale.ROOT));
     }
 
     /** Nobody who reads it finds the word, which is too long to be tried out. */

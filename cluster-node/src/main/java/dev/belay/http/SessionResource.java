@@ -31,6 +31,10 @@ import org.apache.pekko.http.javadsl.model.headers.RawHeader;
  */
 final class SessionResource {
     private static final int MOST = 60;
+
+    /** Leaves room for the whole line that {@code belay user add} prints. */
+    private static final int LONGEST_INVITATION = 500;
+
     private static final CompletionStage<Accounts> NOTHING_TO_DO =
             CompletableFuture.completedFuture(Accounts.NEW);
 
@@ -130,9 +134,9 @@ final class SessionResource {
 
     private static Attempt attempt(Fields fields) {
         var password = fields.text("password", Passwords.LONGEST);
-        var invitation = fields.text("invitation", MOST);
+        var invitation = fields.text("invitation", LONGEST_INVITATION);
         var name = fields.text("name", MOST);
-        if (invitation.isEmpty()) {
+        if (!fields.has("invitation")) {
             fields.required("name", name, "that of your account");
         }
         if (invitation.isPresent()

@@ -1732,7 +1732,7 @@ components:
       required: [password]
       properties:
         name: {type: string}
-        invitation: {type: string, description: 'instead of a name, for the first time'}
+        invitation: {type: string, maxLength: 500, description: 'for the first login, instead of a name: the word that belay user add printed, or its whole line'}
         password: {type: string, description: 'for the first time: a new one, of 8 characters at least'}
         from: {type: string, description: 'your machine, for the list of your logins'}
     Role: {type: string, enum: [VIEWER, OPERATOR, ADMIN]}

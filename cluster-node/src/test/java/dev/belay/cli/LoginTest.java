@@ -8,6 +8,9 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +25,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
@@ -102,6 +107,45 @@ class LoginTest {
         assertThat(Files.readString(kept)).doesNotContain("correct horse", word);
         assertThat(belay("another horse\n", "login", address, word)).isEqualTo(1);
         assertThat(said.toString()).contains("was used");
+    }
+
+    /** The console sends what a person pastes, as it is. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "%s",
+                "%s.6fz1-0aaa-1bbb-2ccc-3ddd-4eee-5fff-6ggg",
+                " belay login 10.0.0.11:7350 %s.6fz1-0aaa-1bbb-2ccc-3ddd-4eee-5fff-6ggg ",
+                "ada logs in with this, once, within a day:  belay login 10.0.0.11:7350 %s.6fz1"
+            })
+    void theApiTakesAnInvitationAsItWasPrinted(String pasted) throws Exception {
+        var answer = firstLogin(pasted.formatted(node.invite("ada")));
+
+        assertThat(answer.statusCode()).as(answer.body()).isEqualTo(200);
+        assertThat(answer.body()).contains("\"name\":\"ada\"");
+    }
+
+    @Test
+    void aBadInvitationIsNotBlamedOnAMissingName() throws Exception {
+        node.invite("ada");
+
+        assertThat(firstLogin(".").statusCode()).isEqualTo(401);
+        assertThat(firstLogin("x".repeat(501)).body())
+                .contains("1 to 500 characters")
+                .doesNotContain("missing");
+    }
+
+    private HttpResponse<String> firstLogin(String invitation) throws Exception {
+        var body =
+                "{\"invitation\": \"%s\", \"password\": \"correct horse\"}".formatted(invitation);
+        try (var client = HttpClient.newHttpClient()) {
+            return client.send(
+                    HttpRequest.newBuilder(node.uri().resolve("/api/v1/session"))
+                            .header("Content-Type", "application/json")
+                            .POST(HttpRequest.BodyPublishers.ofString(body))
+                            .build(),
+                    HttpResponse.BodyHandlers.ofString());
+        }
     }
 
     @Test
