@@ -12,7 +12,7 @@
 
 belay_deployment=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)
 
-need_packages() { "$belay_deployment/setup/packages.sh"; }
+need_packages() { "$belay_deployment/setup/packages.sh" "$@"; }
 
 need_jdk() {
   JAVA_HOME=$("$belay_deployment/setup/jdk.sh") || exit

@@ -2,14 +2,14 @@
 # Installs what Belay's build, tests and lab need from this system's packages. Does nothing, and needs no
 # network, when all of it is there.
 #
-# usage: packages.sh [PROGRAM[:PACKAGE]]…        more of them; without PACKAGE it is called as its program
+# usage: packages.sh [PROGRAM[:PACKAGE]]…           more of them; without PACKAGE it is called as its program
+#        packages.sh --only PROGRAM[:PACKAGE]…      these alone
 set -euo pipefail
 # shellcheck source-path=SCRIPTDIR source=lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 # A command that must be there, and the package that brings it on Debian and Ubuntu.
-wanted() { # [<program>[:<package>]]…
-  local more
+usual() {
   cat <<'LIST'
 ip iproute2
 nft nftables
@@ -23,6 +23,11 @@ unzip unzip
 LIST
   # A static libc to link the leash and the guest's programs with.
   echo "/usr/include/stdio.h libc6-dev"
+}
+
+wanted() { # [--only] [<program>[:<package>]]…
+  local more
+  if [ "${1:-}" = --only ]; then shift; else usual; fi
   for more in "$@"; do echo "${more%:*} ${more#*:}"; done
 }
 

@@ -1,0 +1,68 @@
+#!/usr/bin/env bash
+# Runs ShellCheck on the shell scripts, and ESLint and TypeScript's JSDoc check on the JavaScript. Files that are listed in
+# exempt.txt are older than these checks. Java is checked by the compiler.
+#
+# usage: lint.sh [DIRECTORY]        without DIRECTORY, this checkout
+set -euo pipefail
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
+# shellcheck source-path=SCRIPTDIR source=../setup/lib.sh
+. "$here/../setup/lib.sh"
+cd "${1:-$here/../..}"
+
+files() {
+  find . \( -name target -o -name .git -o -name node_modules -o -path ./src/test/releases \) -prune -o -type f -printf '%P\n' |
+    { grep -vxF -f "$here/exempt.txt" || true; } | sort
+}
+
+shell_scripts() {
+  local file line
+  files | while read -r file; do
+    case ${file##*/} in
+      *.sh) echo "$file" ;;
+      *.*) ;;
+      *) if read -r line <"$file" && [[ $line =~ ^#!.*[/\ ](ba|da)?sh($|\ ) ]]; then echo "$file"; fi ;;
+    esac
+  done
+}
+
+# The tools and their configuration lie together in the cache, so that the checkout has no node_modules.
+install_tools() {
+  lock lint
+  [ ! -d "$tools" ] || return 0
+  staging
+  mkdir "$belay_staging/tools"
+  cp "$here"/{package.json,package-lock.json,eslint.config.js} "$belay_staging/tools"
+  quietly "installing ESLint and TypeScript" "$belay_cache/lint.log" \
+    npm ci --prefix "$belay_staging/tools" --ignore-scripts --no-audit --no-fund ${BELAY_NPM:+"--registry=$BELAY_NPM"}
+  publish "$belay_staging/tools" "$tools"
+}
+
+# TypeScript also reports on the files that these import, some of which are exempt.
+check_types() { # <file>…
+  local output errors status=0
+  output=$("$tools/node_modules/.bin/tsc" --noEmit --pretty false --allowJs --checkJs --strict --skipLibCheck \
+    --target es2023 --module esnext --moduleResolution bundler --lib es2023,dom,dom.iterable \
+    --rootDirs "cluster-node/src/main/resources/dev/belay/console,$tools/node_modules/lit-html" "$@" 2>&1) || status=$?
+  errors=$(awk -F '(' 'NR == FNR { exempt[$0]; next } /^[^ ]/ { hide = ($1 in exempt) } !hide' "$here/exempt.txt" - <<<"$output")
+  [ "$status" != 0 ] || return 0
+  [ -n "$output" ] && [ -z "$errors" ] && return
+  echo "$errors"
+  return 1
+}
+
+"$here/../setup/packages.sh" --only shellcheck npm
+tools=$belay_cache/lint-$(cat "$here"/{package-lock.json,eslint.config.js} | sha256sum | cut -c 1-12)
+install_tools
+
+mapfile -t scripts < <(shell_scripts)
+mapfile -t javascript < <(files | grep -E '\.m?js$')
+# Tests need no type annotations, and the linter's configuration imports what only the cache has.
+mapfile -t typed < <(printf '%s\n' "${javascript[@]}" | grep -vE '^$|(^|/)src/test/|eslint\.config\.js$')
+
+status=0
+[ ${#scripts[@]} = 0 ] || shellcheck --external-sources --source-path=SCRIPTDIR "${scripts[@]}" || status=1
+[ ${#javascript[@]} = 0 ] ||
+  "$tools/node_modules/.bin/eslint" --config "$tools/eslint.config.js" --max-warnings 0 "${javascript[@]}" || status=1
+[ ${#typed[@]} = 0 ] || check_types "${typed[@]}" || status=1
+[ "$status" = 0 ] || die "lint failed"
+say "lint passed (shell scripts: ${#scripts[@]}, JavaScript files: ${#javascript[@]})"
