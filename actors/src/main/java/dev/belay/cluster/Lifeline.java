@@ -16,6 +16,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.IntConsumer;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -140,7 +141,7 @@ public final class Lifeline implements AutoCloseable {
     private volatile LongConsumer removed = _ -> {};
     private volatile boolean openToAll;
     private volatile boolean leaving;
-    private volatile Runnable rise = () -> {};
+    private volatile IntConsumer rise = _ -> {};
     private volatile @Nullable QemuBuilds qemus;
 
     private Lifeline(ServerSocket socket, Supplier<Here> here, DisarmCountdown disarm) {
@@ -192,10 +193,10 @@ public final class Lifeline implements AutoCloseable {
     }
 
     /**
-     * @param remember notes on the disk that the cluster is about to get {@link
-     *     ClusterVersion#NEWEST}. Another node asks for that, and waits until it returns
+     * @param remember notes on the disk that the cluster is about to get a version. Another node
+     *     asks for that, and waits until it returns
      */
-    public void onRise(Runnable remember) {
+    public void onRise(IntConsumer remember) {
         rise = remember;
     }
 
@@ -277,8 +278,9 @@ public final class Lifeline implements AutoCloseable {
         if (line.equals(ASK_LEAVING)) {
             return leaving ? LEAVING : ASK_LEAVING + " NO";
         }
-        if (RememberedVersion.isAsked(line)) {
-            return remembered(line);
+        var version = RememberedVersion.asked(line);
+        if (version.isPresent()) {
+            return remembered(line, version.getAsInt());
         }
         var builds = qemus;
         if (builds != null && QemusOfOthers.isAsked(line)) {
@@ -294,9 +296,9 @@ public final class Lifeline implements AutoCloseable {
                 + " refused expected 'look', 'removed UID', 'renew ID SERVER INCARNATION', 'time', 'endpoint', 'leaving', 'remember VERSION' or, of a server, 'qemus'";
     }
 
-    private String remembered(String line) {
+    private String remembered(String line, int version) {
         try {
-            rise.run();
+            rise.accept(version);
             return line;
         } catch (RuntimeException e) {
             LOG.error("this node cannot remember the cluster's next version", e);

@@ -3,6 +3,8 @@ package dev.belay.cluster;
 import dev.belay.model.ServerName;
 import java.io.IOException;
 import java.util.List;
+import java.util.OptionalInt;
+import java.util.stream.IntStream;
 
 /**
  * Before the cluster gets a version, each node remembers that in its data folder. So no build that
@@ -17,8 +19,11 @@ public final class RememberedVersion {
         return ASK + version;
     }
 
-    static boolean isAsked(String line) {
-        return line.equals(question(ClusterVersion.NEWEST));
+    /** Returns the version that a line asks this node to remember, if this build knows it. */
+    static OptionalInt asked(String line) {
+        return IntStream.rangeClosed(ClusterVersion.FIRST + 1, ClusterVersion.NEWEST)
+                .filter(version -> line.equals(question(version)))
+                .findFirst();
     }
 
     /**

@@ -35,6 +35,14 @@ public record VersionRise(Optional<Duration> since) {
         return since.filter(from -> now.minus(from).compareTo(patience) >= 0).isPresent();
     }
 
+    /**
+     * Returns the newest version that all of these builds speak. A cluster that skipped a release
+     * gets there at once, and not after another wait.
+     */
+    public static int target(Collection<Build> builds) {
+        return builds.stream().mapToInt(Build::newest).reduce(ClusterVersion.NEWEST, Math::min);
+    }
+
     /** The nodes that are away, or do not understand the version after this one. */
     public static List<ServerName> lacking(
             int version, Collection<ServerName> nodes, Map<ServerName, Build> builds) {

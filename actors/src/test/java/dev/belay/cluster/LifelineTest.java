@@ -96,14 +96,22 @@ class LifelineTest {
                                         "")));
         var remembered = new AtomicInteger();
         try (var alpha = open(ALPHA, port)) {
-            alpha.onRise(remembered::incrementAndGet);
+            alpha.onRise(remembered::set);
 
             await().atMost(Duration.ofSeconds(60))
                     .until(() ->
                             RememberedVersion.notBy(directory, port, ClusterVersion.NEWEST)
                                     .isEmpty());
-            assertThat(remembered).hasPositiveValue();
-            alpha.onRise(() -> {
+            assertThat(remembered).hasValue(ClusterVersion.NEWEST);
+            // A node of the last release asks for its own newest version.
+            await().atMost(Duration.ofSeconds(60))
+                    .until(() ->
+                            RememberedVersion.notBy(directory, port, ClusterVersion.OLDEST)
+                                    .isEmpty());
+            assertThat(remembered).hasValue(ClusterVersion.OLDEST);
+            assertThat(RememberedVersion.notBy(directory, port, ClusterVersion.NEWEST + 1))
+                    .containsExactly(ALPHA);
+            alpha.onRise(_ -> {
                 throw new IllegalStateException("the disk is full");
             });
             assertThat(RememberedVersion.notBy(directory, port, ClusterVersion.NEWEST))

@@ -45,6 +45,15 @@ class VersionRiseTest {
     }
 
     @Test
+    void theClusterGetsTheNewestVersionThatAllNodesSpeak() {
+        var later = new Build("9.0", ClusterVersion.NEWEST + 1);
+
+        assertThat(VersionRise.target(List.of(NEW, Build.own()))).isEqualTo(2);
+        assertThat(VersionRise.target(List.of(Build.own(), later)))
+                .isEqualTo(ClusterVersion.NEWEST);
+    }
+
+    @Test
     void aBuildIsToldInOneWordAndTheFirstReleasesTellNothing() {
         assertThat(Build.of(new Build("0.3.1-SNAPSHOT", 3).told()))
                 .isEqualTo(new Build("0.3.1-SNAPSHOT", 3));

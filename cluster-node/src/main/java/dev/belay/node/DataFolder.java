@@ -52,7 +52,8 @@ final class DataFolder {
     static synchronized void needs(Path folder, String node, int version, String release) {
         var needed = new NeededVersion(version, release);
         try {
-            if (NeededVersion.read(folder).equals(needed)) {
+            // A node that starts may see an older version in its journal than it has promised.
+            if (NeededVersion.read(folder).version() >= version) {
                 return;
             }
         } catch (IOException e) {

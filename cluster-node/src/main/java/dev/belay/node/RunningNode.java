@@ -4,7 +4,6 @@ import dev.belay.clock.BootClock;
 import dev.belay.clock.PauseWatch;
 import dev.belay.cluster.Build;
 import dev.belay.cluster.ClusterModel;
-import dev.belay.cluster.ClusterVersion;
 import dev.belay.cluster.DisarmCountdown;
 import dev.belay.cluster.LastVote;
 import dev.belay.cluster.LeaseAuthority;
@@ -145,7 +144,7 @@ public final class RunningNode {
         leases.journalIs(journal);
         lifeline.grantBy(journal);
         lifeline.endpointIs(endpoint.isOpenToAll());
-        lifeline.onRise(() -> remember(settings, ClusterVersion.NEWEST));
+        lifeline.onRise(version -> remember(settings, version));
         var node = startActors(settings, journal, server, disarm, lifeline, tunnel);
         LastWords.writeAfter(node.system.getWhenTerminated());
         lifeline.onRemoved(

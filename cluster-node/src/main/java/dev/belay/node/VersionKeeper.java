@@ -96,10 +96,12 @@ final class VersionKeeper implements AutoCloseable {
             rise = VersionRise.NEW;
             return;
         }
-        rise = rise.look(version, names(), builds(), now());
+        var builds = builds();
+        rise = rise.look(version, names(), builds, now());
         if (rise.isDue(now(), patienceNow()) && journal.isLeader()) {
-            LOG.info("all nodes speak version {}, so the cluster gets it", version + 1);
-            raise(version + 1);
+            int target = VersionRise.target(builds.values());
+            LOG.info("all nodes speak version {}, so the cluster gets it", target);
+            raise(target);
         }
     }
 
@@ -110,13 +112,20 @@ final class VersionKeeper implements AutoCloseable {
     /** All nodes remember it first: one that goes back from here on would not start. */
     private CompletionStage<Void> raise(int to) {
         return CompletableFuture.runAsync(() -> rememberEverywhere(to), Thread::startVirtualThread)
-                .thenCompose(_ -> journal.raise(to))
+                .thenCompose(_ -> raiseStepByStep(to))
                 .whenComplete((_, failure) -> {
                     if (failure != null) {
                         LOG.warn(
                                 "the cluster could not get version {}: {}", to, failure.toString());
                     }
                 });
+    }
+
+    /** The journal takes one step at a time. */
+    private CompletionStage<Void> raiseStepByStep(int to) {
+        return to > journal.version() + 1
+                ? raiseStepByStep(to - 1).thenCompose(_ -> journal.raise(to))
+                : journal.raise(to);
     }
 
     private void rememberEverywhere(int version) {
@@ -138,7 +147,7 @@ final class VersionKeeper implements AutoCloseable {
         var builds = builds();
         var lacking = VersionRise.lacking(version, names(), builds);
         return lacking.isEmpty()
-                ? raise(version + 1)
+                ? raise(VersionRise.target(builds.values()))
                         .<Outcome<Versions>>thenApply(_ -> new Outcome.Done<>(versions()))
                         .exceptionally(
                                 failure -> new Outcome.Refused<>(Reason.CONFLICT, inWords(failure)))

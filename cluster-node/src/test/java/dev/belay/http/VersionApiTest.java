@@ -3,6 +3,7 @@ package dev.belay.http;
 import static dev.belay.http.ProblemAssert.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.cluster.ClusterVersion;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -27,7 +28,7 @@ class VersionApiTest {
         var answer = node.post("/api/v1/cluster/version/finish");
 
         assertThat(answer.status()).isEqualTo(200);
-        assertThat(answer.body().path("version").asInt()).isEqualTo(2);
+        assertThat(answer.body().path("version").asInt()).isEqualTo(ClusterVersion.NEWEST);
         assertThat(answer.body().path("next").isNull()).isTrue();
         assertThat(node.get("/api/v1/cluster/version").body()).isEqualTo(answer.body());
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.cluster.ClusterVersion;
+import dev.belay.installed.NeededVersion;
 import dev.belay.node.RunningNode.CannotStart;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -33,6 +34,22 @@ class DataFolderTest {
 
         assertThat(Files.readString(dir.resolve("node-name"))).isNotEqualTo("alpha");
         assertThatCode(() -> DataFolder.take(dir, "alpha")).doesNotThrowAnyException();
+    }
+
+    @Test
+    void neverForgetsANewerVersionThatItHasNoted() throws IOException {
+        DataFolder.needs(dir, "alpha", 3, "0.3.0");
+        DataFolder.needs(dir, "alpha", 2, "0.3.0");
+
+        assertThat(NeededVersion.read(dir)).isEqualTo(new NeededVersion(3, "0.3.0"));
+    }
+
+    @Test
+    void keepsTheOldestReleaseThatSpeaksItsVersion() throws IOException {
+        DataFolder.needs(dir, "alpha", 2, "0.2.0");
+        DataFolder.needs(dir, "alpha", 2, "0.3.0");
+
+        assertThat(NeededVersion.read(dir)).isEqualTo(new NeededVersion(2, "0.2.0"));
     }
 
     @Test
