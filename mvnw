@@ -24,10 +24,6 @@ if [ ! -x "$home/bin/mvn" ]; then
   fi
 fi
 
-# What npm alone has comes from wherever this machine's npm is configured to fetch.
-: "${BELAY_NPM:=$(npm config get registry 2>/dev/null || true)}"
-if [ -n "$BELAY_NPM" ]; then export BELAY_NPM=${BELAY_NPM%/}; else unset BELAY_NPM; fi
-
 if [ -x "$home/bin/mvn" ]; then
   exec "$home/bin/mvn" "$@"
 fi

@@ -26,8 +26,8 @@
   </modules>
 
   <properties>
-    <!-- The next release. A package of what comes before it is called 0.2.0~snapshot with its time. -->
-    <revision>0.2.0-SNAPSHOT</revision>
+    <!-- The next release. A package of what comes before it is called 0.3.0~snapshot with its time. -->
+    <revision>0.3.0-SNAPSHOT</revision>
     <!-- What looks for mistakes while compiling. -Dbelay.checks=-Xlint:none leaves it out, for a quick try. -->
     <belay.checks>-Xplugin:ErrorProne -XepExcludedPaths:.*/generated-sources/.* -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -Xep:NullAway:ERROR -Xep:MissingCasesInEnumSwitch:ERROR -Xep:StatementSwitchToExpressionSwitch:OFF</belay.checks>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
@@ -35,9 +35,13 @@
     <maven.compiler.release>25</maven.compiler.release>
     <scala>2.13</scala>
     <record-builder>52</record-builder>
-    <!-- What needs root, network namespaces or QEMU runs in profile real, as ./belay test has it. -->
-    <excludedGroups>qemu,lab,system</excludedGroups>
-    <system.tests.off>true</system.tests.off>
+    <!-- The console's libraries that only npm has. cluster-node fetches them; each has a SHA-512 of its tarball. -->
+    <!-- noVNC: shows guests' screens. -->
+    <npm.novnc>@novnc/novnc@1.7.0</npm.novnc>
+    <npm.novnc.sha512>b9c1093b1e13d9abc844295ea1d93b6286d98f93b619ad8078b7d0ebd03fca31bd1c76dadbe3c38304a437716db6b986fbbd191b1db5b0494d168b8ad77473c8</npm.novnc.sha512>
+    <!-- xterm.js: a terminal for guests' serial consoles. -->
+    <npm.xterm>@xterm/xterm@6.0.0</npm.xterm>
+    <npm.xterm.sha512>4d0c037501adc300edfb67202832e7d0845a4b162ed6d4948e029aad20e450cd193624915c5a63c44b2f73f66073992ae68989f95d1af3f908336583dec30e62</npm.xterm.sha512>
   </properties>
 
   <!-- Every dependency of every module is named here once, with its reason. Modules repeat no version. -->
@@ -298,49 +302,6 @@
           <artifactId>maven-resources-plugin</artifactId>
           <version>3.3.1</version>
         </plugin>
-        <!-- Fetches what npm alone has. -->
-        <plugin>
-          <groupId>io.github.download-maven-plugin</groupId>
-          <artifactId>download-maven-plugin</artifactId>
-          <version>2.1.0</version>
-          <executions>
-            <!-- noVNC, by its makers: shows guests' screens in the console. Without it the console says what to use instead. -->
-            <execution>
-              <id>screen-viewer</id>
-              <phase>process-resources</phase>
-              <goals>
-                <goal>wget</goal>
-              </goals>
-              <configuration>
-                <url>${env.BELAY_NPM}/@novnc/novnc/-/novnc-1.7.0.tgz</url>
-                <sha512>b9c1093b1e13d9abc844295ea1d93b6286d98f93b619ad8078b7d0ebd03fca31bd1c76dadbe3c38304a437716db6b986fbbd191b1db5b0494d168b8ad77473c8</sha512>
-                <unpack>true</unpack>
-                <failOnError>false</failOnError>
-                <outputDirectory>${project.build.outputDirectory}/dev/belay/novnc</outputDirectory>
-              </configuration>
-            </execution>
-            <!-- xterm.js, by its makers: a terminal for guests' serial consoles. Without it the console says what to use instead. -->
-            <execution>
-              <id>terminal</id>
-              <phase>process-resources</phase>
-              <goals>
-                <goal>wget</goal>
-              </goals>
-              <configuration>
-                <url>${env.BELAY_NPM}/@xterm/xterm/-/xterm-6.0.0.tgz</url>
-                <sha512>4d0c037501adc300edfb67202832e7d0845a4b162ed6d4948e029aad20e450cd193624915c5a63c44b2f73f66073992ae68989f95d1af3f908336583dec30e62</sha512>
-                <unpack>true</unpack>
-                <includes>
-                  <include>package/LICENSE</include>
-                  <include>package/css/xterm.css</include>
-                  <include>package/lib/xterm.mjs</include>
-                </includes>
-                <failOnError>false</failOnError>
-                <outputDirectory>${project.build.outputDirectory}/dev/belay/xterm</outputDirectory>
-              </configuration>
-            </execution>
-          </executions>
-        </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-install-plugin</artifactId>
@@ -482,22 +443,80 @@
           <properties>
             <configurationParameters>
               junit.platform.reporting.open.xml.enabled = true
-              junit.platform.reporting.output.dir = ${project.build.directory}/times
+              junit.platform.reporting.output.dir = ${project.build.directory}/times/unit
             </configurationParameters>
           </properties>
         </configuration>
+        <executions>
+          <!-- A test without a tag needs neither QEMU nor root. All others run in the profile "tagged". -->
+          <execution>
+            <id>default-test</id>
+            <configuration>
+              <groups>none()</groups>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
     </plugins>
   </build>
 
   <profiles>
+    <!-- -Dbelay.tags=EXPRESSION also runs the tests with those JUnit tags: smoke, or a topic of src/test/topics.txt. -->
     <profile>
-      <id>real</id>
-      <properties>
-        <!-- The launcher's option deep takes also these, which take long and rarely fail. -->
-        <excludedGroups>deep</excludedGroups>
-        <system.tests.off>false</system.tests.off>
-      </properties>
+      <id>tagged</id>
+      <activation>
+        <property>
+          <name>belay.tags</name>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>tagged</id>
+                <phase>integration-test</phase>
+                <goals>
+                  <goal>test</goal>
+                </goals>
+                <configuration>
+                  <groups>${belay.tags}</groups>
+                  <reportsDirectory>${project.build.directory}/surefire-reports/tagged</reportsDirectory>
+                  <properties>
+                    <!-- One test at a time: labs that run side by side starve each other. -->
+                    <configurationParameters>
+                      junit.jupiter.execution.parallel.enabled = false
+                      junit.jupiter.tempdir.cleanup.mode.default = on_success
+                      junit.platform.reporting.open.xml.enabled = true
+                      junit.platform.reporting.output.dir = ${project.build.directory}/times/tagged
+                    </configurationParameters>
+                  </properties>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <!-- Leaves out the tests without a tag. -->
+    <profile>
+      <id>only-tagged</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>default-test</id>
+                <phase>none</phase>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
     <!-- The formatter runs inside Maven's own JVM and needs 21 or newer there; ./belay and CI always run it. -->
     <profile>

@@ -92,23 +92,49 @@
     </dependency>
   </dependencies>
 
-  <profiles>
-    <!-- The parent names what this fetches for the console, and mvnw from where. -->
-    <profile>
-      <id>npm</id>
-      <activation>
-        <property>
-          <name>env.BELAY_NPM</name>
-        </property>
-      </activation>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>io.github.download-maven-plugin</groupId>
-            <artifactId>download-maven-plugin</artifactId>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-  </profiles>
+  <build>
+    <plugins>
+      <!-- The console's libraries. The build fails without them. -->
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>exec-maven-plugin</artifactId>
+        <configuration>
+          <executable>${project.basedir}/../deployment/setup/npm-package.sh</executable>
+        </configuration>
+        <executions>
+          <execution>
+            <id>novnc</id>
+            <phase>process-resources</phase>
+            <goals>
+              <goal>exec</goal>
+            </goals>
+            <configuration>
+              <arguments>
+                <argument>${npm.novnc}</argument>
+                <argument>${npm.novnc.sha512}</argument>
+                <argument>${project.build.outputDirectory}/dev/belay/novnc</argument>
+              </arguments>
+            </configuration>
+          </execution>
+          <execution>
+            <id>xterm</id>
+            <phase>process-resources</phase>
+            <goals>
+              <goal>exec</goal>
+            </goals>
+            <configuration>
+              <arguments>
+                <argument>${npm.xterm}</argument>
+                <argument>${npm.xterm.sha512}</argument>
+                <argument>${project.build.outputDirectory}/dev/belay/xterm</argument>
+                <argument>package/LICENSE</argument>
+                <argument>package/css/xterm.css</argument>
+                <argument>package/lib/xterm.mjs</argument>
+              </arguments>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
 </project>

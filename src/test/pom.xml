@@ -59,27 +59,40 @@
           </execution>
         </executions>
       </plugin>
-      <!-- The nodes of the lab start with the cache that the launcher's nodes have. -->
-      <plugin>
-        <groupId>org.codehaus.mojo</groupId>
-        <artifactId>exec-maven-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>aot</id>
-            <phase>process-test-classes</phase>
-            <goals>
-              <goal>exec</goal>
-            </goals>
-            <configuration>
-              <skip>${system.tests.off}</skip>
-              <executable>${project.basedir}/../../deployment/setup/aot.sh</executable>
-              <arguments>
-                <argument>${project.basedir}/../../target/lib</argument>
-              </arguments>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
     </plugins>
   </build>
+  <profiles>
+    <profile>
+      <id>tagged</id>
+      <activation>
+        <property>
+          <name>belay.tags</name>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <!-- The nodes of the lab start with the cache that the launcher's nodes have. -->
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>exec-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>aot</id>
+                <phase>pre-integration-test</phase>
+                <goals>
+                  <goal>exec</goal>
+                </goals>
+                <configuration>
+                  <executable>${project.basedir}/../../deployment/setup/aot.sh</executable>
+                  <arguments>
+                    <argument>${project.basedir}/../../target/lib</argument>
+                  </arguments>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Tells which test classes took longest, and which took half as long again as src/test/suite.txt plans.
+# Lists the slowest test classes. After a smoke run, also those that took 50 % longer than src/test/smoke.txt plans.
 #
-# usage: slowest.sh FILE        leaves out reports that are older than FILE
+# usage: slowest.sh FILE RUN        leaves out reports that are older than FILE; RUN is "smoke" or a topic
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
@@ -21,7 +21,7 @@ times() {
       match(line, / id="[0-9]*/)
       return FILENAME substr(line, RSTART + 5, RLENGTH - 5)
     }
-    FILENAME == "src/test/suite.txt" { if ($1 ~ /^[0-9]+$/) planned[$2] = $1; next }
+    FILENAME == "src/test/smoke.txt" { if ($1 ~ /^[0-9]+$/) { sub(/\..*/, "", $2); planned[$2] += $1 }; next }
     /<e:started .*\[class:[^\]]*\]<\/junit:uniqueId>/ {
       begun[id($0)] = seconds($0)
       match($0, /<junit:legacyReportingName>[^<]*/)
@@ -34,7 +34,7 @@ times() {
       took = seconds($0) - begun[id($0)]
       if (took < 0) took += 86400 # past midnight
       printf "%d %s %d\n", took + 0.5, name, planned[name]
-    }' src/test/suite.txt | sort -k 1,1nr
+    }' src/test/smoke.txt | sort -k 1,1nr
 }
 
 main() {
@@ -43,7 +43,8 @@ main() {
   [ -n "$all" ] || return 0
   printf '\nThe slowest test classes, in seconds:\n'
   head -n 10 <<<"$all" | awk '{ printf "%6d  %s\n", $1, $2 }'
-  awk '$3 && $1 > 1.5 * $3 { printf "%s took %d s, and %d are planned for it in src/test/suite.txt.\n", $2, $1, $3 }' <<<"$all"
+  [ "$2" = smoke ] || return 0
+  awk '$3 && $1 > 1.5 * $3 { printf "%s took %d s, and %d are planned for it in src/test/smoke.txt.\n", $2, $1, $3 }' <<<"$all"
 }
 
 main "$@"

@@ -22,12 +22,13 @@ add_versions() {
   local others
   others=$(find "$root/target/lib" -name '*.jar' ! -name 'belay-*')
   # shellcheck disable=SC2086 # one word for each
-  add_version 0.1.0 $others "$released"/*.jar
+  add_version 0.2.0 $others "$released"/*.jar
   # Who dies, or is updated, is awaited: without this cache a node takes longer than a lease to be back.
-  "$root/deployment/setup/aot.sh" "$folder/versions/0.1.0/lib"
-  add_version 0.2.0 "$root"/target/lib/*.jar
-  cp -p "$root"/target/*.aot "$folder/versions/0.2.0/"
+  "$root/deployment/setup/aot.sh" "$folder/versions/0.2.0/lib"
+  add_version 0.3.0 "$root"/target/lib/*.jar
+  cp -p "$root"/target/*.aot "$folder/versions/0.3.0/"
   echo 2 >"$folder/versions/0.2.0/speaks"
+  echo 3 >"$folder/versions/0.3.0/speaks"
 }
 
 add_versions
@@ -35,9 +36,9 @@ for node in "$@"; do
   mkdir "$folder/$node"
   cp -al "$folder/versions" "$folder/$node/run"
   install -m 755 "$root/deployment/package/front" "$folder/$node/belay"
-  ln -s run/0.1.0 "$folder/$node/current"
-  ln -s run/0.1.0 "$folder/$node/previous"
-  ln -s run/0.2.0 "$folder/$node/newest"
+  ln -s run/0.2.0 "$folder/$node/current"
+  ln -s run/0.2.0 "$folder/$node/previous"
+  ln -s run/0.3.0 "$folder/$node/newest"
 done
 # The lab adds the node's configuration, which is in a folder of the node's name.
 cat >"$folder/node" <<'NODE'

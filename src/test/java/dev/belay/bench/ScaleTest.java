@@ -7,12 +7,14 @@ import dev.belay.bench.scale.SimulatedCluster;
 import dev.belay.bench.scale.SimulatedVms;
 import java.time.Duration;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * 10 VMs beside 100, on real nodes with a simulated hypervisor. What is compared is work, not time:
  * other things happen on this machine, too.
  */
+@Tag("tools")
 class ScaleTest {
     /** The nodes may have to wait for their processor; here nobody waits for them. */
     private static final Map<String, Object> PATIENT =

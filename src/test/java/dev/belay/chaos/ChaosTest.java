@@ -12,7 +12,6 @@ import dev.belay.lab.Lab;
 import dev.belay.lab.LabOptions;
 import dev.belay.lab.TestVm;
 import dev.belay.system.Deep;
-import dev.belay.system.SharedLabs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,26 +23,18 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A short run on real guests, and one that has to fail. */
-@Tag("system")
+@Tag("chaos")
 class ChaosTest {
     private static final Path FOLDER = Path.of("target/chaos").toAbsolutePath();
     private static final long SEED = 26;
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
     private static final Duration LENGTH =
-            Deep.instead(Duration.ofMinutes(1), Duration.ofMinutes(30));
+            Deep.instead(Duration.ofMinutes(2), Duration.ofMinutes(30));
 
-    /**
-     * The default lease holds only while an election takes less than 3 s (safety.md 12), which
-     * nobody can promise beside other tests. Few faults outlast a longer one, so the deep run keeps
-     * the default.
-     */
+    /** The nodes have the default lease: few faults outlast a longer one. */
     private static final LabCluster.Layout LAYOUT =
-            new LabCluster.Layout(
-                    2,
-                    false,
-                    LabCluster.Change.NOTHING,
-                    Deep.instead(Optional.of(Duration.ofSeconds(15)), Optional.empty()));
+            new LabCluster.Layout(2, false, LabCluster.Change.NOTHING, Optional.empty());
 
     private static final Pattern TELLING = Pattern.compile(" (chaos|api|WARN|ERROR) |[Ll]ease");
     private static final int LINES_TOLD = 40;
@@ -56,9 +47,7 @@ class ChaosTest {
         var result =
                 new ChaosRun(
                                 plan,
-                                () ->
-                                        SharedLabs.oneAtATime(
-                                                () -> LabCluster.up(LAYOUT, System.err::println)),
+                                () -> LabCluster.up(LAYOUT, System.err::println),
                                 System.err::println)
                         .run();
 
@@ -95,7 +84,7 @@ class ChaosTest {
                         .withFence(Fence.LIES)
                         .withSettings("belay { fencing.after-silence = 1s, lease.duration = 10m }")
                         .boundToThisProcess();
-        try (var lab = SharedLabs.oneAtATime(() -> Lab.up(options));
+        try (var lab = Lab.up(options);
                 var recorder = new Recorder(history)) {
             var vm = lab.vm(TestVm.of("twice"));
             var guest = new Guest(vm.name(), vm.address());

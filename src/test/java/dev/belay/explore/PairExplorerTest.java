@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -19,6 +20,17 @@ import org.junit.jupiter.params.provider.MethodSource;
 class PairExplorerTest {
     private static final int LENGTH = 1000;
 
+    @ParameterizedTest
+    @CsvSource({
+        "RUNNING, 0, 6", "RUNNING, 1, 3", "RUNNING, 2, 1",
+        "RAISING, 0, 7", "RAISING, 1, 3", "RAISING, 2, 1",
+        "PARTED, 0, 4", "PARTED, 1, 3", "PARTED, 2, 1"
+    })
+    void noShortOrderOfEventsBreaksALaw(Beginning beginning, int faults, int depth) {
+        noOrderOfEventsBreaksALaw(beginning, faults, depth);
+    }
+
+    @Tag("explorer")
     @ParameterizedTest
     @CsvSource({
         "RUNNING, 0, 8", "RUNNING, 1, 4", "RUNNING, 2, 2",

@@ -18,11 +18,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * A VM in lockstep is saved while it writes, and made again from that. With this test the whole
- * suite would get too long.
- */
-@Tag("deep")
+/** A VM in lockstep is saved while it writes, and made again from that. */
+@Tag("backup")
 class BackupTest {
     private static final ObjectMapper JSON = new ObjectMapper();
 

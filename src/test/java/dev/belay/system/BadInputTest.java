@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** What a real cluster says to what it cannot do: a clear error, and nothing changed. */
-@Tag("system")
+@Tag("guests")
 class BadInputTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("badinput");
 

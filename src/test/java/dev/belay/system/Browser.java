@@ -99,6 +99,10 @@ final class Browser implements AutoCloseable {
                 Map.of(
                         "alwaysMatch",
                         Map.of(
+                                // As a user who confirms the warning about a node's own
+                                // certificate.
+                                "acceptInsecureCerts",
+                                true,
                                 "goog:chromeOptions",
                                 Map.of("binary", program.toString(), "args", words),
                                 "goog:loggingPrefs",

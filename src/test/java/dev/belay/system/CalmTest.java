@@ -16,7 +16,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** An operator stops automatic moves for a while, and a server is lost again and again. */
-@Tag("system")
+@Tag("failover")
 class CalmTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("calm");
 
@@ -62,9 +62,7 @@ class CalmTest {
         assumeThat(lost).as("when its server was lost, on a busy machine").isBefore(until);
     }
 
-    /** The test is deep, as it needs three failovers; {@code ServerCalmTest} has the rule. */
     @Test
-    @Tag("deep")
     void aServerThatIsLostThreeTimesGetsOnlyWhatNoOtherOneCanTake() {
         var flapping = cluster.lab().servers().getFirst();
         while (!cluster.node(flapping).path("state").asText().equals("quarantined")) {

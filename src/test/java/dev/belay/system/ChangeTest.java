@@ -12,12 +12,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/**
- * A VM gets larger, and its disk outlives it. No acknowledged line is lost by either. The class is
- * deep, as its guest boots several times, and {@code VmChangesTest} holds its decisions.
- */
-@Tag("system")
-@Tag("deep")
+/** A VM gets larger, and its disk outlives it. No acknowledged line is lost by either. */
+@Tag("disks")
 class ChangeTest {
     private static final String VM = "changed";
     private static final Pattern WHOSE = Pattern.compile("--with-old-disks=(e[0-9]+)");

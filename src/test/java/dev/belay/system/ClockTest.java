@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Wall clocks jump; leases, leashes and failure detectors do not care. */
-@Tag("system")
+@Tag("failover")
 class ClockTest {
     @RegisterExtension
     static final LabExtension LAB =
@@ -24,12 +24,8 @@ class ClockTest {
 
     private final Cluster cluster = new Cluster(LAB.lab());
 
-    /**
-     * One process after the other is replaced, so that none is left that was there. The test is
-     * deep, as it waits until the disarming ends; {@code ClusterEntityTest} has the rule.
-     */
+    /** One process after the other is replaced, so that none is left that was there. */
     @Test
-    @Tag("deep")
     void aDisarmingLastsItsTimeWhateverTheClocksSay() {
         var lab = cluster.lab();
         var ahead = Duration.ofHours(2);

@@ -13,7 +13,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** A VM at level COMPONENT, whose clients do not notice that a part of a server has failed. */
-@Tag("system")
+@Tag("disks")
 class ComponentTest {
     private static final String VM = "parts";
 
@@ -47,9 +47,15 @@ class ComponentTest {
                 .until(() -> cluster.server(VM).equals(cluster.other(from)));
     }
 
+    @Test
+    @Tag("smoke")
+    void itsDiskReportsErrors() {
+        itsDiskFails(PartFault.DISK_ERROR);
+    }
+
     /** It runs on over the copy, and then where that is. */
     @ParameterizedTest
-    @EnumSource(names = "DISK_.*", mode = EnumSource.Mode.MATCH_ANY)
+    @EnumSource(names = "DISK_(?!ERROR).*", mode = EnumSource.Mode.MATCH_ANY)
     void itsDiskFails(PartFault fault) {
         var server = cluster.server(VM);
         vm.goesOn(() -> {

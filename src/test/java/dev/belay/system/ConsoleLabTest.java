@@ -19,12 +19,10 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The console in a real browser, in front of a real cluster. Only a release needs this, as the
- * browser is a large package. Pictures of each page stay in {@code target/pictures}, for people to
- * look at.
+ * The console in a real browser, in front of a real cluster. Pictures of each page stay in {@code
+ * target/pictures}, for people to look at.
  */
-@Tag("system")
-@Tag("deep")
+@Tag("console")
 class ConsoleLabTest {
     private static final String WITNESS = "witness";
     private static final Path PICTURES = Path.of("target/pictures");

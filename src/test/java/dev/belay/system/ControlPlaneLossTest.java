@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** What decides dies, one part at a time, and then everything at once. */
-@Tag("system")
+@Tag("failover")
 class ControlPlaneLossTest {
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 

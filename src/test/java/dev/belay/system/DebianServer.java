@@ -67,7 +67,7 @@ record DebianServer(Lab lab, String name, String address) {
         return Path.of(
                 Objects.requireNonNull(
                         System.getenv("BELAY_GUEST_SERVER"),
-                        "./belay test --deep sets BELAY_GUEST_SERVER"),
+                        "./belay test sets BELAY_GUEST_SERVER"),
                 name);
     }
 

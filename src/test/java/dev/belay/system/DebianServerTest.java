@@ -11,9 +11,9 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * A Debian server with GRUB, UEFI, SATA and e1000e goes through all levels, and is saved while it
- * writes. An emulated Debian needs minutes to boot, so that this runs before a release only.
+ * writes.
  */
-@Tag("deep")
+@Tag("guests")
 class DebianServerTest {
     /** Nothing writes to these files while the guest runs. */
     private static final String SUM_OF_SYSTEM =

@@ -7,8 +7,8 @@ public final class Deep {
     /**
      * What such a test runs with: how long it goes on, say.
      *
-     * @param usual in each run of the suite
-     * @param deep before a release
+     * @param usual when its topic is run by name
+     * @param deep with {@code --deep}
      */
     public static <T> T instead(T usual, T deep) {
         return Boolean.getBoolean("belay.deep") ? deep : usual;

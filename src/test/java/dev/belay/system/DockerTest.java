@@ -9,17 +9,9 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIf;
-import org.junit.jupiter.api.parallel.Isolated;
 
-/**
- * The image and the compose file, on a Docker engine that starts for them. Only a change of how
- * Belay is packed breaks that, and it takes minutes. So this runs while such a change is new, and
- * before each release.
- */
-@Tag("system")
-@EnabledIf(value = "isDue", disabledReason = "nothing of it has changed for a week")
-@Isolated("Beside another cluster on two processors, leases may run out while a VM moves.")
+/** The image and the compose file, on a Docker engine that starts for them. */
+@Tag("packaging")
 class DockerTest {
     private static final Path MADE = Path.of("target/docker-test").toAbsolutePath();
     private static final Path PACKAGES = MADE.resolve("packages");
@@ -46,26 +38,6 @@ class DockerTest {
             until_so '[ -n "$(boot)" ] && belay vm list | grep "hello.*PROTECTED"'
             """
                     .formatted(Path.of("../..").toAbsolutePath().normalize(), PACKAGES);
-
-    /** Whether the packaging is new, or nobody can tell, or all tests were asked for. */
-    static boolean isDue() throws IOException, InterruptedException {
-        var log =
-                new ProcessBuilder(
-                                "git",
-                                "log",
-                                "-1",
-                                "--since=7 days ago",
-                                "--format=%h",
-                                "--",
-                                "../../deployment/docker",
-                                "../../deployment/package",
-                                "../../deployment/setup",
-                                "../../deployment/systemd")
-                        .redirectErrorStream(true)
-                        .start();
-        boolean isNew = log.getInputStream().readAllBytes().length > 0;
-        return Boolean.getBoolean("belay.deep") || isNew || log.waitFor() != 0;
-    }
 
     @BeforeAll
     static void makeTheImage() throws IOException {
@@ -187,7 +159,6 @@ class DockerTest {
 
     /** As docker.md says, one machine after the other. */
     @Test
-    @Tag("deep")
     void aVmRunsOnWhileAllContainersGetAnotherImage() throws IOException {
         var shown =
                 Script.run(

@@ -8,17 +8,14 @@ import dev.belay.bench.ElectionStalls;
 import java.io.IOException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.parallel.Isolated;
 
 /**
  * The lease outlasts the loss of the journal's leader (safety.md 12), with the times that a node
  * has by default. The one test that asserts a time: the product promises it, on a machine whose
  * disk and processors are there when they are needed. Whether they were is measured beside it. So
- * it needs the machine for itself, and runs before a release only.
+ * it needs the machine for itself.
  */
-@Isolated("It measures how long the journal stands still.")
-@Tag("system")
-@Tag("deep")
+@Tag("journal")
 class ElectionStallTest {
     private static final int ROUNDS = 3;
 

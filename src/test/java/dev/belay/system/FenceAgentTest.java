@@ -12,11 +12,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Fence agents as they should be, and as they are. */
-@Tag("system")
+@Tag("failover")
 class FenceAgentTest {
     private static final String VM = "fenced";
 
     @Test
+    @Tag("smoke")
     void anAgentThatWorksIsBelievedAtOnceAndTheServerIsOff() {
         try (var lab = lab(Fence.WORKS)) {
             var cluster = new Cluster(lab);
@@ -49,12 +50,7 @@ class FenceAgentTest {
         }
     }
 
-    /**
-     * The test is deep, as it needs a lab of its own, and the test of an agent that hangs shows the
-     * same failover.
-     */
     @Test
-    @Tag("deep")
     void anAgentThatIsMissingDelaysNothingAndTheReportSaysSo() {
         try (var lab = lab(Fence.MISSING)) {
             assertThat(reportOfAPowerCut(lab))
@@ -66,11 +62,9 @@ class FenceAgentTest {
 
     /**
      * The one way to make Belay run a VM twice, for as long as the lease of the server that lives
-     * lasts. Nothing can be done about it, but afterwards everybody can see who was believed. The
-     * test is deep, as {@code ChaosTest} has such an agent, too.
+     * lasts. Nothing can be done about it, but afterwards everybody can see who was believed.
      */
     @Test
-    @Tag("deep")
     void anAgentThatLiesIsBelievedAndTheReportShowsIt() {
         try (var lab = lab(Fence.LIES)) {
             var cluster = new Cluster(lab);
@@ -105,7 +99,7 @@ class FenceAgentTest {
                         .withFence(fence)
                         .withSettings("belay.fencing.after-silence = 1s")
                         .boundToThisProcess();
-        return SharedLabs.oneAtATime(() -> Lab.up(options));
+        return Lab.up(options);
     }
 
     private static List<String> reportOfAPowerCut(Lab lab) {

@@ -17,11 +17,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * The file system in a backup of a busy Debian was frozen, and goes on afterwards. An emulated
- * Debian needs minutes to boot, so that this runs before a release only.
- */
-@Tag("deep")
+/** The file system in a backup of a busy Debian was frozen, and goes on afterwards. */
+@Tag("backup")
 class FrozenBackupTest {
     private static final String VM = "frozen";
 

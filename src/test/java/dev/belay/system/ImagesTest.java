@@ -13,11 +13,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * An image that one server was given is on the other one, too: a VM boots it there. With a lab of
- * its own the whole suite would get too long.
- */
-@Tag("deep")
+/** An image that one server was given is on the other one, too: a VM boots it there. */
+@Tag("guests")
 class ImagesTest {
     private static final String IMAGES = "/api/v1/images";
     private static final String VM = "/api/v1/vms/imaged";

@@ -21,10 +21,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Debian's installer boots from its medium by UEFI, without virtio, and takes an answer. Emulated,
- * that needs minutes, so this runs before a release only. Its pictures stay in {@code target}.
+ * Debian's installer boots from its medium by UEFI, without virtio, and takes an answer. Its
+ * pictures stay in {@code target}.
  */
-@Tag("deep")
+@Tag("guests")
 class InstallerTest {
     private static final String VM = "/api/v1/vms/new";
     private static final char ENTER = 0xff0d;

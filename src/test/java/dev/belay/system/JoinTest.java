@@ -11,18 +11,15 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Machines become a cluster by {@code belay init} and {@code belay join}; one dies and is replaced,
- * and one is removed. Who votes follows, and the one that votes alone stays. It needs a minute that
- * the suite does not have.
+ * and one is removed. Who votes follows, and the one that votes alone stays.
  */
-@Tag("system")
-@Tag("deep")
+@Tag("join")
 class JoinTest {
     private static final Pattern MEMBER = Pattern.compile("is a member after \\d+ ms");
 
     @Test
     void machinesJoinAndLeaveAndAPersonLogsIn(@TempDir Path folder) throws IOException {
-        var said =
-                Script.run("resources/join/cluster.sh", "../../belay", folder.toString());
+        var said = Script.run("resources/join/cluster.sh", "../../belay", folder.toString());
 
         MEMBER.matcher(said).results().forEach(took -> System.err.println(took.group()));
         assertThat(said)

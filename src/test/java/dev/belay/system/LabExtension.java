@@ -56,10 +56,9 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
 
     /**
      * A lab that all classes share which test neither a start nor a first state: nodes that have
-     * just started are slow, and keep the machine busy. Classes that run side by side have one
-     * each. It has two servers and a witness. Servers that are lost over and over are used over and
-     * over, without quarantine. Each class finds all of it well and without VMs; after one that
-     * failed the next has a new one.
+     * just started are slow, and keep the machine busy. It has two servers and a witness. Servers
+     * that are lost over and over are used over and over, without quarantine. Each class finds all
+     * of it well and without VMs; after one that failed the next has a new one.
      */
     static LabExtension shared() {
         var extension =
@@ -67,6 +66,10 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
                         "shared", options -> options.withSettings("belay.calm.cool-down = 1s"));
         extension.shared = true;
         return extension;
+    }
+
+    boolean isShared() {
+        return shared;
     }
 
     Lab lab() {
@@ -78,14 +81,13 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
 
     @Override
     public void beforeAll(ExtensionContext context) {
-        var labs = SharedLabs.of(context);
-        lab = shared ? labs.take(number -> up(name + number)) : labs.alone(() -> up(name));
+        lab = shared ? SharedLab.take(context, this::up) : up();
     }
 
-    private Lab up(String as) {
+    private Lab up() {
         return Lab.up(
                 more.apply(
-                        LabOptions.of(as, servers, witnesses)
+                        LabOptions.of(name, servers, witnesses)
                                 .withPatience(Cluster.PATIENCE)
                                 .boundToThisProcess()
                                 .withTunnel(System.getenv(ENCRYPTED) != null)));
@@ -105,6 +107,9 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
                 lab.lastLogLines(node, LINES).forEach(System.err::println);
             }
             printConsoles(lab);
+            // Now, as the next test may reboot a node, which empties its run directory.
+            lab.saveLogs(context.getRequiredTestMethod().getName())
+                    .ifPresent(logs -> System.err.println("--- all logs of the lab: " + logs));
         }
     }
 
@@ -129,7 +134,7 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
         try {
             if (shared && !failed && context.getExecutionException().isEmpty()) {
                 leaveAsFound(lab);
-                SharedLabs.of(context).giveBack(lab);
+                SharedLab.giveBack(context, lab);
                 kept = true;
             }
         } finally {

@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * its whole history is held against the one rule: never two active copies, no acknowledged write
  * lost.
  */
-@Tag("system")
+@Tag("network")
 class LinkFaultTest {
     private static final String VM = "watched";
 

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * A VM on two servers. Whatever is lost, somebody who holds one TCP connection through all of it
  * gets every reply, once, and no acknowledged line is lost.
  */
-@Tag("system")
+@Tag("lockstep")
 class LockstepTest {
     private static final String VM = Twin.VM;
 
@@ -123,9 +123,7 @@ class LockstepTest {
         assertThat(twin.append()).as("number of the next line").isEqualTo(lines + 1);
     }
 
-    /** The test is deep, as such a boot may take minutes on a busy machine. */
     @Test
-    @Tag("deep")
     void aGuestThatBootsInLockstepAnswers() {
         var lines = twin.append();
 
@@ -193,6 +191,7 @@ class LockstepTest {
     }
 
     @Test
+    @Tag("smoke")
     void twoThatLoseEachOtherAreOneAfterwards() {
         var primary = twin.primary();
         var secondary = twin.secondary();

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * A VM at level RESTART whose disk has a copy on the other server, without any shared storage.
  * Whatever is lost, no acknowledged line is, and the loss of the copy is not noticed.
  */
-@Tag("system")
+@Tag("disks")
 class MirrorTest {
     private static final String VM = "copied";
 
@@ -46,6 +46,7 @@ class MirrorTest {
 
     /** Then it is filled anew, and as good as before. */
     @Test
+    @Tag("smoke")
     void theLossOfTheCopyIsNotNoticedAndThatOfItsServerStartsItFromTheNextCopy() {
         var holder = cluster.other(cluster.server(VM));
         copied.goesOn(() -> cluster.lab().kill(holder));
@@ -57,6 +58,7 @@ class MirrorTest {
 
     /** Its disks get there, too; then it has a new copy of them. */
     @Test
+    @Tag("smoke")
     void itLeavesAServerInMaintenanceWithoutNoticing() {
         var emptied = cluster.server(VM);
         try {
@@ -125,6 +127,7 @@ class MirrorTest {
     }
 
     @Test
+    @Tag("smoke")
     void bothServersLosePower() {
         var lines = guest.append("kept").orElseThrow();
         var epoch = cluster.epoch(VM);

@@ -12,12 +12,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/**
- * Servers whose QEMU is not where their configuration says, or not as good as the others'. The
- * class is deep, as each case needs a new process of a node, and a server seldom has such a QEMU.
- */
-@Tag("system")
-@Tag("deep")
+/** Servers whose QEMU is not where their configuration says, or not as good as the others'. */
+@Tag("guests")
 class MissingQemuTest {
     @RegisterExtension
     static final LabExtension LAB =

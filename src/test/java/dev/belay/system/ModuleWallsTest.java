@@ -3,16 +3,11 @@ package dev.belay.system;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 
 import com.tngtech.archunit.core.domain.JavaClasses;
-import com.tngtech.archunit.core.importer.ClassFileImporter;
-import com.tngtech.archunit.core.importer.ImportOption;
 import org.junit.jupiter.api.Test;
 
 /** Dependencies point one way: lab, doctor → node → (http, cli, qemu), persistence → actors. */
 class ModuleWallsTest {
-    private static final JavaClasses CLASSES =
-            new ClassFileImporter()
-                    .withImportOption(new ImportOption.DoNotIncludeTests())
-                    .importPackages("dev.belay");
+    private static final JavaClasses CLASSES = ProductClasses.ALL;
 
     @Test
     void whatDecidesKnowsNothingOfTheOutside() {

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** One cluster, and each name in it once. */
-@Tag("system")
+@Tag("join")
 class NodeIdentityTest {
     /** Servers that are lost again and again are to be used again, without quarantine. */
     @RegisterExtension
@@ -149,9 +149,7 @@ class NodeIdentityTest {
         List.of("kept", "meanwhile").forEach(cluster::delete);
     }
 
-    /** The test is deep, as {@code FullDiskTest} fills the disk of a real voter, too. */
     @Test
-    @Tag("deep")
     void aServerWhoseJournalsDiskIsFullSaysSoAndIsBackWhenThereIsRoom() throws Exception {
         var running = run("wet");
         var server = cluster.other(cluster.server("wet"));

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * Both servers of a pair lose the quorum, and not each other. The halves live by each other's word:
  * who holds a connection to the guest notices nothing, and nobody else starts it.
  */
-@Tag("system")
+@Tag("lockstep")
 class OutOfReachTest {
     /** Far more than any lease lasts, and than a server is given to answer. */
     private static final Duration WITHOUT_A_QUORUM = Duration.ofSeconds(9);
@@ -71,6 +71,7 @@ class OutOfReachTest {
      * the witnesses, who start anew meanwhile, do not find them soon, these found another cluster.
      */
     @Test
+    @Tag("smoke")
     void aPairLivesOnWhereNobodyHasAQuorum() {
         var processes = processes();
         livesOn(
@@ -106,11 +107,9 @@ class OutOfReachTest {
 
     /**
      * Each of them runs something besides, for which one alone would be fenced. Both at once are
-     * more likely the network, and whoever looks is told so. The test is deep, as it is the longest
-     * here; {@code ServerLifeTest} has the rule.
+     * more likely the network, and whoever looks is told so.
      */
     @Test
-    @Tag("deep")
     void serversThatVanishTogetherAreNotFenced() {
         var cluster = new Cluster(LAB.lab());
         for (var server : SERVERS) {

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The package, on a plain Debian that has no checkout, no compiler and no network. */
-@Tag("system")
+@Tag("packaging")
 class PackageTest {
     private static final Path MADE = Path.of("target/package-test").toAbsolutePath();
     private static final Path ROOT = MADE.resolve("root");
@@ -35,7 +35,7 @@ class PackageTest {
         Script.run(SCRIPT, "make", ROOT.toString());
         Script.run(
                 "releases-package.sh",
-                "releases/75f8453a",
+                "releases/last",
                 packages.resolve("stage").toString(),
                 ROOT.resolve("root/released.deb").toString());
         try (var made = Files.newDirectoryStream(packages, "*.deb")) {
@@ -114,7 +114,7 @@ class PackageTest {
                 """);
     }
 
-    /** From the last release without {@code belay update}, and back. A stand-in plays systemd. */
+    /** From the last release, and back. A stand-in plays systemd. */
     @Test
     void aVmRunsOnWhileItsNodeIsUpdated() throws IOException {
         var shown =
@@ -158,16 +158,16 @@ class PackageTest {
                         belay update
                         runs | grep -F "run/$(cat /usr/lib/belay/dist/version)/"
                         belay update --back
-                        runs | grep run/0.1.0
+                        runs | grep run/0.2.0
                         belay update
                         belay vm show first | grep 'state  *Running'
                         [ "$(grep -lsx leash /proc/[0-9]*/comm)" = "$leash" ]
                         """);
 
         assertThat(shown)
-                .contains("nothing has to be stopped", "0.1.0", "goes on, with all VMs")
-                .containsPattern("alpha is back with 0.2.0; its VM ran on")
-                .containsPattern("alpha is back with 0.1.0; its VM ran on");
+                .contains("0.2.0", "goes on, with all VMs")
+                .containsPattern("alpha is back with 0.3.0; its VM ran on")
+                .containsPattern("alpha is back with 0.2.0; its VM ran on");
     }
 
     /** Hints name pages of the manual, and these name the reference of all settings. */

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * <p>A lease that also covers the start of a JVM on a machine that is busy with something else: how
  * fast that start is, and that the default lease covers it, is for the benchmark to say.
  */
-@Tag("system")
+@Tag("failover")
 class ProcessLossTest {
     @RegisterExtension
     static final LabExtension LAB =
@@ -77,11 +77,7 @@ class ProcessLossTest {
         return Integer.parseInt(group.substring(group.lastIndexOf(' ') + 1));
     }
 
-    /**
-     * The test is deep, as one such death has a test of its own, here and in {@link MirrorTest}.
-     */
     @Test
-    @Tag("deep")
     void aNodesProcessMayDieThreeTimesInARow() {
         var guest = cluster.create("sturdy", TestVm.Disk.SHARED);
         var server = cluster.server("sturdy");
@@ -159,12 +155,7 @@ class ProcessLossTest {
         cluster.delete("killed");
     }
 
-    /**
-     * The test is deep, as {@code RealQemuTest} has a real panic, and the start is the same as
-     * after the death of QEMU.
-     */
     @Test
-    @Tag("deep")
     void aVmWhoseKernelPanicsStartsAgain() {
         var guest = cluster.create("panics", TestVm.Disk.EPHEMERAL);
         var epoch = cluster.epoch("panics");
@@ -178,9 +169,7 @@ class ProcessLossTest {
         cluster.delete("panics");
     }
 
-    /** The test is deep, as {@link MirrorTest} stops and starts a VM, too. */
     @Test
-    @Tag("deep")
     void aStoppedVmStaysStoppedAndStartsWhenToldTo() {
         var guest = cluster.create("stopped", TestVm.Disk.EPHEMERAL);
         Api.call(cluster.lab(), "POST", "/api/v1/vms/stopped/stop", "");

@@ -13,8 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The clock of a Debian guest that has its agent, and no time service. */
-@Tag("system")
-@Tag("deep")
+@Tag("guests")
 class RealClockTest {
     private static final String VM = "clock";
     private static final String PATH = "/api/v1/vms/" + VM;

@@ -13,11 +13,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
  * PostgreSQL and nginx in lockstep, under load. Nobody who has a connection may notice that servers
- * lose their power. An emulated Debian needs minutes to boot, so that this runs before a release
- * only.
+ * lose their power.
  */
-@Tag("system")
-@Tag("deep")
+@Tag("guests")
 class RealProgramsTest {
     private static final String VM = "programs";
     private static final int OF_EACH_KIND = 4;

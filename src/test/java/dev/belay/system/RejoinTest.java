@@ -16,12 +16,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/**
- * After a cut, a node's process starts anew to join again if it must, and only then. The class is
- * deep, as its first test needs a machine on which a node answers within half a second.
- */
-@Tag("system")
-@Tag("deep")
+/** After a cut, a node's process starts anew to join again if it must, and only then. */
+@Tag("join")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class RejoinTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("rejoin");

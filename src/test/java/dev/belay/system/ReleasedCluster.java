@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.chaos.Namespace;
+import dev.belay.cluster.ClusterVersion;
 import dev.belay.lab.LabOptions;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -18,8 +19,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.AfterAll;
@@ -32,7 +35,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 
 /**
  * A cluster of a released version lost its power, and its nodes come back with this version:
- * nothing that it stored is lost. See {@code released/README.md} in this module's resources.
+ * nothing that it stored is lost. See {@code releases/README.md}.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -92,10 +95,10 @@ abstract class ReleasedCluster {
         private final List<Path> links = new ArrayList<>();
 
         /**
-         * @param commit what its nodes were built from
+         * @param release its directory in {@code releases}
          */
-        Stored(String commit) {
-            folder = RELEASED.resolve(commit);
+        Stored(String release) {
+            folder = RELEASED.resolve(release);
         }
 
         LabOptions unpack(LabOptions options, Path to) {
@@ -143,12 +146,12 @@ abstract class ReleasedCluster {
         }
 
         /** The VMs whose lines on disk were counted, and what was counted. */
-        private List<String[]> disks() throws IOException {
+        Map<String, String> disks() throws IOException {
             var there = lines("vms.jsonl").stream().map(vm -> vm.path("name").asText()).toList();
             return Files.readAllLines(folder.resolve("disks.txt")).stream()
                     .map(line -> line.split(" ", 2))
                     .filter(words -> there.contains(words[0]))
-                    .toList();
+                    .collect(Collectors.toMap(words -> words[0], words -> words[1]));
         }
     }
 
@@ -209,7 +212,7 @@ abstract class ReleasedCluster {
     }
 
     /**
-     * This test comes last, as it lowers a level: in lockstep an emulated guest may take minutes to
+     * This test comes late, as it lowers a level: in lockstep an emulated guest may take minutes to
      * boot on a busy machine.
      */
     @Test
@@ -227,12 +230,27 @@ abstract class ReleasedCluster {
         });
         cluster.lab().post("/api/v1/vms/" + TWIN + "/protect?level=restart");
 
-        for (var words : stored.disks()) {
-            awaitThat(() -> {
-                var address = cluster.vm(words[0]).path("address").asText();
-                assertThat(askNextDoor(address)).as(words[0]).contains(words[1]);
-            });
-        }
+        stored.disks().forEach(this::awaitLines);
+    }
+
+    /** The cluster may be more than one version behind, and gets there in one go. */
+    @Test
+    @Order(Order.DEFAULT + 2)
+    void theUpdateCanBeFinished() {
+        awaitThat(cluster::finishUpdate);
+
+        assertThat(get("/api/v1/cluster/version").path("version").asInt())
+                .isEqualTo(ClusterVersion.NEWEST);
+    }
+
+    /**
+     * @param recorded the number of lines on the guest's disk, and their SHA-256
+     */
+    void awaitLines(String vm, String recorded) {
+        awaitThat(() -> {
+            var address = cluster.vm(vm).path("address").asText();
+            assertThat(askNextDoor(address)).as(vm).contains(recorded);
+        });
     }
 
     /** A node that has just come back may not have read all of its journal. */
@@ -244,6 +262,18 @@ abstract class ReleasedCluster {
         return cluster.lab().get(path).orElseThrow();
     }
 
+    static List<String> filesOf(String vm, JsonNode files) {
+        return files.path("disks")
+                .valueStream()
+                .filter(file -> file.path("vm").asText().equals(vm))
+                .map(file ->
+                        Stream.of("server", "disk", "sizeMiB", "whole", "newest", "free")
+                                .map(field -> file.path(field).asText())
+                                .collect(Collectors.joining(" ")))
+                .sorted()
+                .toList();
+    }
+
     private static void assertSame(JsonNode then, JsonNode now, List<String> but) {
         then.properties().stream()
                 .filter(field -> !but.contains(field.getKey()))
@@ -251,7 +281,7 @@ abstract class ReleasedCluster {
     }
 
     /** All that was there is there; later versions may tell more beside it. */
-    private static void assertHolds(JsonNode now, JsonNode then) {
+    static void assertHolds(JsonNode now, JsonNode then) {
         if (then.isObject()) {
             then.properties()
                     .forEach(field -> assertHolds(now.path(field.getKey()), field.getValue()));

@@ -6,7 +6,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What the first release stored: format 1. */
-@Tag("system")
+@Tag("update")
 class ReleasedDataTest extends ReleasedCluster {
     private static final Stored STORED = new Stored("126c844");
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.cluster.ClusterVersion;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -17,16 +18,13 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
  * A cluster of the last release gets this build, node by node, while its VMs run. Until all have
- * it, both builds work side by side. Only a release needs this test: {@code ReleasedNodesTest} and
- * {@code ReleasedVotersTest} notice in seconds what older nodes do not understand.
+ * it, both builds work side by side. {@code ReleasedNodesTest} and {@code ReleasedVotersTest}
+ * notice in seconds what older nodes do not understand.
  */
-@Tag("system")
-@Tag("deep")
+@Tag("update")
 class RollingUpdateTest {
-    private static final Path RELEASED =
-            Path.of("releases/75f8453a/jars").toAbsolutePath();
-    private static final Path PROGRAM =
-            Path.of("resources/either.sh").toAbsolutePath();
+    private static final Path RELEASED = Path.of("releases/last/jars").toAbsolutePath();
+    private static final Path PROGRAM = Path.of("resources/either.sh").toAbsolutePath();
     private static final Path PRESENT = Path.of("../../target/lib").toAbsolutePath().normalize();
     private static final String WITNESS = "witness";
 
@@ -55,6 +53,7 @@ class RollingUpdateTest {
 
     @Test
     void bothBuildsWorkSideBySideUntilAllNodesAreUpdated() throws IOException {
+        cluster.finishUpdate(); // to the newest version of the last release
         var web = cluster.createWithALine("web");
         var first = cluster.server("web");
         var second = cluster.other(first);
@@ -62,11 +61,12 @@ class RollingUpdateTest {
         update(WITNESS);
         update(first);
         assertThat(web.lines()).as("the VM has run on").isEqualTo(1);
-        assertThat(releases()).containsEntry(second, "null [1]").containsEntry(WITNESS, present());
-        var refused = call(first, "POST", "/api/v1/vms/web/move?to=" + second);
+        assertThat(releases())
+                .containsEntry(second, "0.2.0-SNAPSHOT [1,2]")
+                .containsEntry(WITNESS, present());
+        var refused = call(first, "POST", "/api/v1/cluster/version/finish");
         assertThat(refused.status()).isEqualTo(409);
         assertThat(refused.detail()).contains("All nodes need Belay").contains(second + " has");
-        assertThat(call(first, "POST", "/api/v1/cluster/version/finish").status()).isEqualTo(409);
 
         // Each build places a VM, and the other one sees what becomes of it.
         LAB.lab().vm(TestVm.of("late").withLevel("component").withDisk(TestVm.Disk.MIRRORED));
@@ -89,7 +89,7 @@ class RollingUpdateTest {
         for (var node : LAB.lab().nodes()) {
             await().atMost(Cluster.PATIENCE)
                     .ignoreExceptions()
-                    .until(() -> versions(node).path("version").asInt() == 2);
+                    .until(() -> versions(node).path("version").asInt() == ClusterVersion.NEWEST);
         }
         var before = cluster.server("web");
         // A server that has just started has to tell first which QEMU it has.
@@ -138,7 +138,7 @@ class RollingUpdateTest {
         await().atMost(Cluster.PATIENCE)
                 .untilAsserted(() ->
                         assertThat(LAB.lab().lastLogLines(node, 20))
-                                .anyMatch(line -> line.contains("in a cluster that needs Belay")));
+                                .anyMatch(line -> line.contains("This cluster needs Belay")));
         Files.writeString(updated(node), "");
         LAB.lab().awaitReady(node, Cluster.PATIENCE);
     }

@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
-import com.tngtech.archunit.core.importer.ClassFileImporter;
-import com.tngtech.archunit.core.importer.ImportOption;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -19,9 +17,7 @@ import org.junit.jupiter.api.Test;
  */
 class RoomsTest {
     private static JavaClasses classes(String room) {
-        return new ClassFileImporter()
-                .withImportOption(new ImportOption.DoNotIncludeTests())
-                .importPackages(room);
+        return ProductClasses.ALL.that(JavaClass.Predicates.resideInAPackage(room + ".."));
     }
 
     /** overview → vm → cluster → server → the words that all share ← replica. */

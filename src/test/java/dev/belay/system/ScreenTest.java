@@ -19,9 +19,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * What people see of a guest without virtio, and type into it, before and after its server is lost.
- * With it the whole suite would get too long.
  */
-@Tag("deep")
+@Tag("guests")
 class ScreenTest {
     private static final String VM = "seen";
 

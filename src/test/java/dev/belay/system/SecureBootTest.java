@@ -12,9 +12,9 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Debian boots with Secure Boot, and what it notes in UEFI's variables stays through all that
- * happens to its servers. It boots three times, so that this runs before a release only.
+ * happens to its servers.
  */
-@Tag("deep")
+@Tag("guests")
 class SecureBootTest {
     private static final String VM = "secure";
     private static final String VARIABLES = "/sys/firmware/efi/efivars/";

@@ -16,12 +16,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/**
- * A server is cut off on purpose, with a VM of each level on it. Only before a release: a drill
- * takes a minute, and what follows from a cut is tested by others each time.
- */
-@Tag("system")
-@Tag("deep")
+/** A server is cut off on purpose, with a VM of each level on it. */
+@Tag("failover")
 class ServerDrillTest {
     private static final String DRILL = "/api/v1/servers/alpha/drill";
 

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A server loses its power, silently. */
-@Tag("system")
+@Tag("failover")
 class ServerLossTest {
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
@@ -93,6 +93,7 @@ class ServerLossTest {
      * disk of its own: a shared one stays locked by a server that is paused, and so cannot be had.
      */
     @Test
+    @Tag("smoke")
     void aServerThatIsPausedBeyondItsLeaseAndGoesOnIsMute() {
         var guest = cluster.create("pausable", TestVm.Disk.EPHEMERAL);
         var before = cluster.server("pausable");

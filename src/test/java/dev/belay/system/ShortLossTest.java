@@ -17,7 +17,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * What is over soon costs nothing: VMs live through all of it without a boot. A server that is lost
  * again and again is in {@link CalmTest}.
  */
-@Tag("system")
+@Tag("failover")
 class ShortLossTest {
     /** A node's process has time to start on a busy machine, before its server counts as lost. */
     @RegisterExtension
@@ -72,16 +72,13 @@ class ShortLossTest {
     }
 
     @Test
+    @Tag("smoke")
     void vmsPauseWhileTheOnlySwitchRestarts() {
         theSwitchRestarts();
     }
 
-    /**
-     * The other nodes start anew meanwhile, and may found another cluster than theirs. The test is
-     * deep, as it waits for a second restart of the switch.
-     */
+    /** The other nodes start anew meanwhile, and may found another cluster than theirs. */
     @Test
-    @Tag("deep")
     void soDoThoseThatAreAllOnOneServer() {
         var emptied = cluster.server("copied");
         cluster.tell(emptied, "/maintenance");
@@ -125,6 +122,7 @@ class ShortLossTest {
     }
 
     @Test
+    @Tag("smoke")
     void aServerThatIsRebootedInOrderIsLeftByItsVms() {
         var server = cluster.server("copied");
         var epoch = cluster.epoch("copied");

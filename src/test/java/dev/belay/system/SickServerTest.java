@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A part of a server fails, and the server lives on. */
-@Tag("system")
+@Tag("network")
 class SickServerTest {
     private static final String VM = "connected";
 
@@ -29,6 +29,7 @@ class SickServerTest {
     }
 
     @Test
+    @Tag("smoke")
     void aVmGoesOnElsewhereWhenItsServerHasNoWayToTheClients() {
         var guest = cluster.create(VM, TestVm.Disk.EPHEMERAL);
         var boot = guest.bootId();

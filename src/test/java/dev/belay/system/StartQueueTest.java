@@ -14,12 +14,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/**
- * A server with several VMs is lost, and the other one starts one at a time. The class is deep, as
- * it needs a lab of its own, and {@code decision.server.StartQueueTest} holds the order.
- */
-@Tag("system")
-@Tag("deep")
+/** A server with several VMs is lost, and the other one starts one at a time. */
+@Tag("failover")
 class StartQueueTest {
     private static final int VMS = 8;
 

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * hangs: whoever writes to it waits. A VM in lockstep writes to both servers' disks. The server has
  * no other disk, so its journal is on it, too.
  */
-@Tag("system")
+@Tag("disks")
 class StillDiskTest {
     private static final String SERVER = "alpha";
     private static final String OTHER = "bravo";

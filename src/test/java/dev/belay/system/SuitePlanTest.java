@@ -3,61 +3,140 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import java.util.Set;
-import java.util.TreeSet;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** The suite has to stay short, or nobody runs it. So each class says what it may take. */
+/**
+ * The default run stays short, and every other test can be run by its topic. This reads sources, as
+ * the tests of other modules are not on the class path.
+ */
 class SuitePlanTest {
     private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
+    private static final int SMOKE_SECONDS = 540;
+    private static final String SMOKE = "smoke";
 
-    /** As long as all took together when this was written: it may only fall. */
-    private static final int MOST_SECONDS = 3810;
+    /** Annotations, and the top-level class or the method that has them. */
+    private static final Pattern ANNOTATED =
+            Pattern.compile(
+                    "(?ms)^ *(@(?:Tag|Test|ParameterizedTest)\\b.*?)^(?:class| +void) (\\w+)");
 
-    private static final Pattern REAL = Pattern.compile("(?m)^@Tag\\(\"(qemu|lab|system)\"\\)");
-    private static final Pattern DEEP = Pattern.compile("(?m)^@Tag\\(\"deep\"\\)");
+    private static final Pattern TAG = Pattern.compile("@Tag\\(\"(\\w+)\"\\)");
 
-    @Test
-    void everyClassWithRealGuestsOrLabsIsPlanned() throws IOException {
-        var planned = SuitePlan.seconds().keySet();
+    /** What gives a test a lab, a QEMU or a browser. */
+    private static final Pattern NEEDS_A_MACHINE =
+            Pattern.compile(
+                    "\\b(LabExtension|Lab\\.up|LabCluster\\.up|StandInLabs|new (QemuLab|Machines|Browser))\\b");
 
-        assertThat(planned)
-                .as("one line each in src/test/suite.txt")
-                .containsExactlyInAnyOrderElementsOf(realClasses());
+    private static final Map<Path, String> SOURCES = new TreeMap<>();
+    private static final List<Tagged> TAGGED = new ArrayList<>();
+
+    /**
+     * @param name that of a class, or Class.method
+     * @param own the tags that it does not inherit from its class
+     */
+    private record Tagged(String name, List<String> own, List<String> inherited) {
+        List<String> topics() {
+            var all = new ArrayList<>(own);
+            all.addAll(inherited);
+            all.removeIf(SMOKE::equals);
+            return all;
+        }
     }
 
-    @Test
-    void theWholeSuiteIsOverInTime() {
-        int all = SuitePlan.seconds().values().stream().mapToInt(Integer::intValue).sum();
-
-        assertThat(all)
-                .as("seconds planned in src/test/suite.txt: shorten a class, or tag it deep")
-                .isLessThanOrEqualTo(MOST_SECONDS);
-    }
-
-    private static Set<String> realClasses() throws IOException {
-        var found = new TreeSet<String>();
-        for (var module : new String[] {"persistence", "cluster-node", "deployment", "src/test"}) {
+    @BeforeAll
+    static void readTheTests() throws IOException {
+        for (var module : List.of("actors", "persistence", "cluster-node", "deployment", ".")) {
             try (var files = Files.walk(ROOT.resolve(module).resolve("src/test/java"))) {
-                files.filter(file -> file.toString().endsWith("Test.java"))
-                        .filter(SuitePlanTest::isReal)
-                        .map(file -> file.getFileName().toString().replace(".java", ""))
-                        .forEach(found::add);
+                for (var file : files.filter(it -> it.toString().endsWith("Test.java")).toList()) {
+                    SOURCES.put(file, Files.readString(file));
+                }
             }
         }
-        return found;
+        SOURCES.keySet().removeIf(file -> file.endsWith("SuitePlanTest.java"));
+        SOURCES.forEach(SuitePlanTest::readTags);
     }
 
-    private static boolean isReal(Path file) {
-        try {
-            var text = Files.readString(file);
-            return REAL.matcher(text).find() && !DEEP.matcher(text).find();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
+    private static void readTags(Path file, String source) {
+        var type = file.getFileName().toString().replace(".java", "");
+        List<String> ofClass = List.of();
+        for (var found : ANNOTATED.matcher(source).results().toList()) {
+            var tags = TAG.matcher(found.group(1)).results().map(tag -> tag.group(1)).toList();
+            if (found.group(2).equals(type)) {
+                ofClass = tags;
+                TAGGED.add(new Tagged(type, tags, List.of()));
+            } else if (!tags.isEmpty()) {
+                TAGGED.add(new Tagged(type + "." + found.group(2), tags, ofClass));
+            }
         }
+    }
+
+    @Test
+    void theSmokeSetStaysWithinItsBudget() throws IOException {
+        int seconds = rows("smoke.txt").stream().mapToInt(row -> Integer.parseInt(row[0])).sum();
+
+        assertThat(seconds)
+                .as("seconds in src/test/smoke.txt: to add a test, remove another")
+                .isLessThanOrEqualTo(SMOKE_SECONDS);
+    }
+
+    @Test
+    void everySmokeTestIsInTheBudget() throws IOException {
+        assertThat(TAGGED.stream().filter(test -> test.own().contains(SMOKE)).map(Tagged::name))
+                .as("what is tagged smoke has a line in src/test/smoke.txt")
+                .containsExactlyInAnyOrderElementsOf(
+                        rows("smoke.txt").stream().map(row -> row[1]).toList());
+    }
+
+    @Test
+    void everyTaggedTestHasExactlyOneTopic() throws IOException {
+        var topics = topics();
+
+        assertThat(TAGGED)
+                .allSatisfy(test ->
+                        assertThat(test.topics())
+                                .as("topic of %s, one of src/test/topics.txt", test.name())
+                                .hasSize(1)
+                                .isSubsetOf(topics));
+    }
+
+    @Test
+    void everyTopicHasTests() throws IOException {
+        assertThat(TAGGED.stream().flatMap(test -> test.topics().stream())).containsAll(topics());
+    }
+
+    @Test
+    void noClassThatNeedsALabRunsWithoutOne() {
+        assertThat(SOURCES)
+                .allSatisfy((file, source) -> {
+                    if (NEEDS_A_MACHINE.matcher(source).find()) {
+                        assertThat(source.lines().anyMatch(line -> line.startsWith("@Tag(")))
+                                .as("%s has a topic as its tag", file.getFileName())
+                                .isTrue();
+                    }
+                });
+    }
+
+    /** Returns the topics that are tags: "unit" stands for the tests without one. */
+    private static Set<String> topics() throws IOException {
+        return rows("topics.txt").stream()
+                .map(row -> row[0])
+                .filter(topic -> !topic.equals("unit"))
+                .collect(Collectors.toSet());
+    }
+
+    private static List<String[]> rows(String file) throws IOException {
+        return Files.readAllLines(Path.of(file)).stream()
+                .filter(line -> !line.isBlank() && !line.startsWith("#"))
+                .map(line -> line.split(" +", 3))
+                .toList();
     }
 }

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * A VM on two of three servers: whatever one of the two suffers, the VM goes on on the other, and
  * is on the third as well before the lost one is back. All on one TCP connection.
  */
-@Tag("system")
+@Tag("lockstep")
 class ThirdServerTest {
     /** Servers that are lost over and over are to be used over and over, without quarantine. */
     @RegisterExtension

@@ -14,11 +14,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
  * Nodes that speak encrypted from the start: a VM survives its server, and a stranger on the
- * cluster's network reads nothing and is heard by nobody. It needs WireGuard, which the suite's
- * machines may have to fetch.
+ * cluster's network reads nothing and is heard by nobody. It needs WireGuard.
  */
-@Tag("system")
-@Tag("deep")
+@Tag("security")
 class TunnelTest {
     /** Those of the actors, the journal, the node's lifeline and the leashes. */
     private static final List<Integer> PORTS = List.of(7355, 7356, 7357, 7358);

@@ -20,11 +20,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * UEFI's own shell reads the media in its CD drive, before and after its server is lost. With it
- * the whole suite would get too long.
- */
-@Tag("deep")
+/** UEFI's own shell reads the media in its CD drive, before and after its server is lost. */
+@Tag("guests")
 class UefiTest {
     private static final String VM = "/api/v1/vms/modern";
     private static final String DRIVE = VM + "/cdroms/install";

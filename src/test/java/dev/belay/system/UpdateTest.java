@@ -20,12 +20,11 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * {@code belay update} on one node after the other, from the last release to this build and back,
  * while clients use a VM of each level. {@code PackageTest} has the same with one node and the real
- * package in each run of the suite; what it takes to do it six times is for releases.
+ * package.
  */
-@Tag("system")
-@Tag("deep")
+@Tag("update")
 class UpdateTest {
-    private static final String RELEASED = "releases/75f8453a/jars";
+    private static final String RELEASED = "releases/last/jars";
 
     @TempDir static Path folder;
 
@@ -54,6 +53,7 @@ class UpdateTest {
 
     @Test
     void noGuestRebootsAndNoConnectionBreaksOnTheWayThereAndBack() throws IOException {
+        cluster.finishUpdate(); // to the newest version of the last release
         var guests = new LinkedHashMap<String, Guest>();
         var boots = new LinkedHashMap<String, Optional<String>>();
         var clients = new LinkedHashMap<String, SteadyClient>();
@@ -79,9 +79,9 @@ class UpdateTest {
             }
         }
 
-        assertThat(told.get(0)).contains("alpha is back with 0.2.0", "1 of 3 nodes has 0.2.0");
-        assertThat(told.get(2)).contains("All have 0.2.0. In ten minutes that is for good");
-        assertThat(told.get(5)).contains("witness is back with 0.1.0");
+        assertThat(told.get(0)).contains("alpha is back with 0.3.0", "1 of 3 nodes has 0.3.0");
+        assertThat(told.get(2)).contains("All have 0.3.0. In ten minutes that is for good");
+        assertThat(told.get(5)).contains("witness is back with 0.2.0");
         assertThat(String.join("", told)).contains("system has its second copy again");
         guests.forEach((level, guest) ->
                 assertThat(guest.bootId()).as("boot of %s", level).isEqualTo(boots.get(level)));

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The cable to the clients is pulled out of a server whose VM somebody talks to. */
-@Tag("system")
+@Tag("network")
 class UplinkLossTest {
     private static final String VM = "cabled";
     private static final ObjectMapper JSON = new ObjectMapper();

@@ -67,7 +67,12 @@ class WordsTest {
     private static Map<Path, String> sources() {
         var texts = new HashMap<Path, String>();
         for (var directory :
-                List.of("actors/src/main", "persistence/src/main", "cluster-node/src/main", "deployment/src/main", "src/test/tools")) {
+                List.of(
+                        "actors/src/main",
+                        "persistence/src/main",
+                        "cluster-node/src/main",
+                        "deployment/src/main",
+                        "src/test/tools")) {
             try (Stream<Path> files = Files.walk(ROOT.resolve(directory))) {
                 for (var file : files.filter(f -> f.toString().endsWith(".java")).toList()) {
                     texts.put(file, Files.readString(file));

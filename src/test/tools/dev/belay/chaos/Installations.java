@@ -19,7 +19,7 @@ import java.util.Map;
  * other.
  */
 final class Installations implements AutoCloseable {
-    private static final String RELEASED = "src/test/releases/75f8453a/jars";
+    private static final String RELEASED = "src/test/releases/last/jars";
     private static final String SCRIPT = "src/test/resources/installations.sh";
 
     /** For so many seconds the command waits until all VMs have their cover back. */

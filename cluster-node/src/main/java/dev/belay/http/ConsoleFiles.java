@@ -108,21 +108,18 @@ final class ConsoleFiles extends AllDirectives {
         terminal();
     }
 
-    /** Reads the terminal for guests' serial consoles, if this build has it. */
+    /** Reads the terminal for guests' serial consoles. */
     private void terminal() {
         for (var name : List.of("lib/xterm.mjs", "css/xterm.css")) {
-            if (ConsoleFiles.class.getResource(TERMINAL + name) != null) {
-                files.put("xterm/" + name, StoredFile.read(name, TERMINAL + name));
-            }
+            files.put("xterm/" + name, StoredFile.read(name, TERMINAL + name));
         }
     }
 
-    /** Reads the viewer of guests' screens, if this build has it. */
+    /** Reads the viewer of guests' screens. */
     private void viewer() {
-        var first = ConsoleFiles.class.getResource(VIEWER + "core/rfb.js");
-        if (first == null) {
-            return;
-        }
+        var first =
+                Objects.requireNonNull(
+                        ConsoleFiles.class.getResource(VIEWER + "core/rfb.js"), VIEWER);
         try {
             var connection = first.openConnection();
             if (connection instanceof JarURLConnection packed) {

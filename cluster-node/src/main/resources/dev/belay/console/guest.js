@@ -15,7 +15,7 @@ export const run = (vm) => (vm.primary ? `${vm.primary} ${vm.epoch}` : '');
 /**
  * An element with a line to the guest that its attributes `name` and `run` tell.
  *
- * A subclass has `load()`, which fetches its library; `instead`, the command for a build without that library; `enter()`,
+ * A subclass has `load()`, which fetches its library; `instead`, the command to use if that fails; `enter()`,
  * which takes the keyboard; and `open(ended)`, which opens the line and returns what closes it.
  */
 export class Guest extends HTMLElement {

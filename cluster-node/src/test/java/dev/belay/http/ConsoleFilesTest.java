@@ -1,7 +1,6 @@
 package dev.belay.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.net.http.HttpRequest;
@@ -58,11 +57,8 @@ class ConsoleFilesTest {
         }
     }
 
-    /** It is fetched when Belay is built, and a build that could not has none. */
     @Test
     void theViewerOfScreensIsServedWithAllThatItLoads() throws Exception {
-        assumeTrue(ConsoleFiles.class.getResource("/dev/belay/novnc/package/core/rfb.js") != null);
-
         assertThat(get("/console/novnc/core/rfb.js").statusCode()).isEqualTo(200);
         assertThat(get("/console/novnc/vendor/pako/lib/zlib/inflate.js").statusCode())
                 .isEqualTo(200);
@@ -72,8 +68,6 @@ class ConsoleFilesTest {
     /** A browser runs a module only if it is called JavaScript. */
     @Test
     void theTerminalIsServedWithItsStyles() throws Exception {
-        assumeTrue(ConsoleFiles.class.getResource("/dev/belay/xterm/package/LICENSE") != null);
-
         assertThat(get("/console/xterm/lib/xterm.mjs").headers().firstValue("Content-Type"))
                 .hasValue("application/javascript; charset=UTF-8");
         assertThat(get("/console/xterm/css/xterm.css").statusCode()).isEqualTo(200);

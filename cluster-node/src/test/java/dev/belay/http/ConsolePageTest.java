@@ -22,12 +22,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * The console in a real browser, Debian's Chromium: what it draws of a cluster of two servers. Only
- * for a release, as that browser is a large package.
- */
-@Tag("system")
-@Tag("deep")
+/** The console in a real browser, Debian's Chromium: what it draws of a cluster of two servers. */
+@Tag("console")
 @Timeout(900)
 class ConsolePageTest {
     /** Without these it looks for its makers' hosts. */

@@ -19,11 +19,14 @@ import dev.belay.qemu.pair.PairState;
 import dev.belay.qemu.replica.Manifest;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipOutputStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -34,15 +37,13 @@ import org.junit.jupiter.params.provider.ValueSource;
  * are at work here, have to understand the settings and the files about those VMs.
  */
 class ReleasedFilesTest {
-    private static final String RELEASE = "75f8453a";
-
     @ParameterizedTest
     @ValueSource(strings = {"package/belay.conf.example", "docker/belay.conf"})
     void theSettingsThatBelayBringsAreKnownToTheLastRelease(String file) throws IOException {
         var configuration = Path.of("../deployment", file);
 
         assertThat(configuration).exists();
-        assertThat(NewSettings.in(configuration, ReleasedBuild.jars(RELEASE))).isEmpty();
+        assertThat(NewSettings.in(configuration, ReleasedBuild.JARS)).isEmpty();
     }
 
     @Test
@@ -51,9 +52,13 @@ class ReleasedFilesTest {
                 Files.writeString(
                         folder.resolve("belay.conf"),
                         "belay { lease.duration = 4s, alerts.command = logger, uplinks.br0 = eno2 }");
+        // The last release has all of today's settings, so the older one is made up.
+        try (var jar = new ZipOutputStream(Files.newOutputStream(folder.resolve("older.jar")))) {
+            jar.putNextEntry(new ZipEntry("belay-defaults.conf"));
+            jar.write("belay { lease.duration = 3s, uplinks {} }".getBytes(StandardCharsets.UTF_8));
+        }
 
-        assertThat(NewSettings.in(configuration, ReleasedBuild.jars(RELEASE)))
-                .containsExactly("belay.alerts.command");
+        assertThat(NewSettings.in(configuration, folder)).containsExactly("belay.alerts.command");
     }
 
     /** The last release would pass over a new component, and fail at a new constant. */
@@ -67,7 +72,7 @@ class ReleasedFilesTest {
                 PairState.Stage.class
             })
     void theFilesAboutAVmHaveNothingThatTheLastReleaseLacks(Class<?> type) throws Exception {
-        try (var released = ReleasedBuild.of(RELEASE)) {
+        try (var released = ReleasedBuild.last()) {
             assertThat(parts(type)).isEqualTo(parts(released.loadClass(type.getName())));
         }
     }
@@ -96,7 +101,7 @@ class ReleasedFilesTest {
         var right = new RunRight(vm, new Epoch(2), new ServerName("alpha"), new Incarnation(1));
         var manifest = Manifest.starting(right, spec, List.of("bly0.0"), List.of()).toRunning();
 
-        try (var released = ReleasedBuild.of(RELEASE)) {
+        try (var released = ReleasedBuild.last()) {
             var json =
                     (ObjectMapper)
                             released.loadClass(StoredJson.class.getName())

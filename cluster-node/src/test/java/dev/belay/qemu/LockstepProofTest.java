@@ -23,12 +23,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Real QEMUs on trial. Needs root and the BELAY_* variables. */
-@Tag("qemu")
-@Execution(ExecutionMode.CONCURRENT)
+@Tag("lockstep")
 @Timeout(900)
 class LockstepProofTest {
     @TempDir

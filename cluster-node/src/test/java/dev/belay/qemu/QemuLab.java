@@ -25,6 +25,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.LocalTime;
+import java.time.ZoneId;
 import java.util.BitSet;
 import java.util.Comparator;
 import java.util.List;
@@ -45,7 +47,7 @@ public final class QemuLab implements AutoCloseable {
 
     private static final Duration RENEWAL = Duration.ofMillis(500);
 
-    /** As many labs as four tests have side by side, and one more. */
+    /** More labs than any test has at once. */
     private static final int NETWORKS = 9;
 
     private static final BitSet TAKEN = new BitSet(NETWORKS);
@@ -96,7 +98,7 @@ public final class QemuLab implements AutoCloseable {
         renewals.scheduleAtFixedRate(this::renew, 0, RENEWAL.toMillis(), TimeUnit.MILLISECONDS);
     }
 
-    /** Its bridge and addresses are no other lab's, of classes that run side by side neither. */
+    /** Its bridge and addresses are no other lab's. */
     private static int takeNetwork() {
         synchronized (TAKEN) {
             int free = TAKEN.nextClearBit(0);
@@ -305,10 +307,24 @@ public final class QemuLab implements AutoCloseable {
         }
     }
 
+    /** Copies the logs of the QEMUs to where {@code ./belay test} keeps them after a failure. */
+    private void saveLogs() {
+        var logs = System.getenv("BELAY_LAB_LOGS");
+        if (logs != null) {
+            var copy = Path.of(logs, LocalTime.now(ZoneId.systemDefault()) + "-qemu");
+            var script =
+                    "mkdir -p \"$1\" && cd \"$0\" && find run -name '*.log*' -exec cp --parents -t \"$1\" {} +";
+            Tool.run(
+                    Duration.ofSeconds(30),
+                    List.of("sh", "-c", script, dir.toString(), copy.toString()));
+        }
+    }
+
     @Override
     public void close() throws IOException {
         renewals.shutdownNow();
         try {
+            saveLogs();
             get(hypervisor.replicas().clean());
         } finally {
             ip("link", "del", bridge);

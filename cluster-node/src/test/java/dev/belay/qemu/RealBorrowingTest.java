@@ -20,15 +20,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * Real guests whose own disk fails, and that go on over the copy on another server. Needs root and
  * the BELAY_* variables.
  */
-@Tag("qemu")
-@Execution(ExecutionMode.CONCURRENT)
+@Tag("disks")
 @Timeout(900)
 class RealBorrowingTest {
     @SuppressWarnings("NullAway.Init")

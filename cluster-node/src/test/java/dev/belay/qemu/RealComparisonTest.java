@@ -29,15 +29,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * Copies of disks to a server that has older ones, of an age that nobody knows. Needs root and the
  * BELAY_* variables.
  */
-@Tag("qemu")
-@Execution(ExecutionMode.CONCURRENT)
+@Tag("disks")
 @Timeout(900)
 class RealComparisonTest {
     private static final int MIB = 1 << 20;

@@ -31,12 +31,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** What a real guest does by itself, and how it is asked to end. Needs root and BELAY_*. */
-@Tag("qemu")
-@Execution(ExecutionMode.CONCURRENT)
+@Tag("guests")
 @Timeout(900)
 class RealGuestTest {
     private static final Duration SOON = Duration.ofSeconds(60);

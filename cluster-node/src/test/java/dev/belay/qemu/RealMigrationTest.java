@@ -29,14 +29,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Real guests that go to another server while they run. Needs root and the BELAY_* variables. */
-@Tag("qemu")
-@Execution(ExecutionMode.CONCURRENT)
+@Tag("disks")
 @Timeout(900)
 class RealMigrationTest {
     @SuppressWarnings("NullAway.Init")

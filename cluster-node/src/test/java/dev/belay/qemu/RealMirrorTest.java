@@ -33,15 +33,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * Real guests at level RESTART whose disks have a copy on another server. Needs root and the
  * BELAY_* variables.
  */
-@Tag("qemu")
-@Execution(ExecutionMode.CONCURRENT)
+@Tag("disks")
 @Timeout(900)
 class RealMirrorTest {
     private static final Duration SOON = Duration.ofMinutes(1);

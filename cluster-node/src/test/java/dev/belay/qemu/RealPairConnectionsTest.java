@@ -19,15 +19,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * Connections that were opened since the last checkpoint before a failover. The two copies know
  * them by different sequence numbers. Needs root and the BELAY_* variables.
  */
-@Tag("qemu")
-@Execution(ExecutionMode.CONCURRENT)
+@Tag("lockstep")
 @Timeout(900)
 class RealPairConnectionsTest {
     private static final int PATIENCE = 20_000;

@@ -38,12 +38,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Real guests on two servers in lockstep. Needs root and the BELAY_* variables. */
-@Tag("qemu")
-@Execution(ExecutionMode.CONCURRENT)
+@Tag("lockstep")
 @Timeout(900)
 class RealPairTest {
     private static final Duration SOON = Duration.ofMinutes(1);
@@ -496,6 +493,7 @@ class RealPairTest {
     }
 
     @Test
+    @Tag("smoke")
     void aStartAfterADeathDuringTheTakeoverFindsTheNewestBytes() throws Exception {
         long acknowledged;
         try (var disk = writingInLockstep()) {

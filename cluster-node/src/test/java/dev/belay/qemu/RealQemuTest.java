@@ -35,12 +35,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Real guests, without hardware virtualisation. Needs root and the BELAY_* variables. */
-@Tag("qemu")
-@Execution(ExecutionMode.CONCURRENT)
+@Tag("failover")
 @Timeout(900)
 class RealQemuTest {
     private static final Duration SOON = Duration.ofSeconds(60);
@@ -183,6 +180,7 @@ class RealQemuTest {
     }
 
     @Test
+    @Tag("smoke")
     void anEarlierEpochIsKilledByALaterStartAndCannotComeBack() throws Exception {
         startGuest("web");
         var old = qemu("web", 1);
@@ -258,6 +256,7 @@ class RealQemuTest {
     }
 
     @Test
+    @Tag("smoke")
     void withoutALeaseNothingStarts() throws IOException {
         var lease = Duration.ofSeconds(1);
         leaseIs(lease);
@@ -395,6 +394,7 @@ class RealQemuTest {
     }
 
     @Test
+    @Tag("smoke")
     void aSharedDiskRunsOnOneServerOnly() throws Exception {
         var image = sharedImage();
         var disk = new DiskSpec("data", DiskKind.SHARED, Optional.of(image.toString()), "raw", 0);

@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Images of the cluster on one server, with the real qemu-img. */
-@Tag("qemu")
+@Tag("guests")
 class RealServerImagesTest {
     private static final int DATA = 2 << 20;
     private static final Duration PATIENCE = Duration.ofSeconds(60);

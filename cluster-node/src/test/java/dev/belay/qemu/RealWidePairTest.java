@@ -20,12 +20,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** A real guest in lockstep that has two of everything. Needs root and the BELAY_* variables. */
-@Tag("qemu")
-@Execution(ExecutionMode.CONCURRENT)
+@Tag("lockstep")
 @Timeout(900)
 class RealWidePairTest {
     private static final int BUDGET = 150;

@@ -36,8 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Two servers with two builds of QEMU in folders, as Belay's packages leave them. Guests without a
  * system run in them.
  */
-@Tag("qemu")
-@Tag("deep")
+@Tag("update")
 @Timeout(120)
 class SameBuildTest {
     private static final Incarnation LIFE = new Incarnation(1);

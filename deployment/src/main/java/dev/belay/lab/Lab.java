@@ -170,6 +170,17 @@ public final class Lab implements AutoCloseable {
         return known(node).lastLines(count);
     }
 
+    /**
+     * Copies the logs of all nodes, QEMUs and guest consoles below the directory that {@code
+     * BELAY_LAB_LOGS} names. A lab also does that when it goes down.
+     *
+     * @param occasion becomes part of the name of the copy
+     * @return the copy; empty if the variable is not set
+     */
+    public Optional<Path> saveLogs(String occasion) {
+        return LabLogs.save(lab, occasion);
+    }
+
     private NodeFiles known(String node) {
         return lab.files(lab.state().node(node).name());
     }

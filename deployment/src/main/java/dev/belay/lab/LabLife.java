@@ -145,7 +145,12 @@ final class LabLife {
     void down() {
         checkMachine();
         try (var _ = LabStore.lock()) {
-            store.read(name).ifPresent(state -> store.write(state.in(Phase.STOPPING)));
+            store.read(name)
+                    .ifPresent(state -> {
+                        store.write(state.in(Phase.STOPPING));
+                        lab.disks().thawAll();
+                        LabLogs.save(lab, "down");
+                    });
             remove(store, name);
         }
     }

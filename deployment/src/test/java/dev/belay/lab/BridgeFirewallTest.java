@@ -5,11 +5,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.parallel.Isolated;
 
-/** Needs root: {@code -Preal}. */
-@Tag("lab")
-@Isolated("It changes what all bridges of this machine forward.")
+/** Needs root. */
+@Tag("tools")
 class BridgeFirewallTest {
     private static final String BRIDGE = "blyc-test";
 

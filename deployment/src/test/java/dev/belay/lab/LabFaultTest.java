@@ -19,8 +19,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** What a fault in the lab does, and what it does not. Needs root: {@code -Preal}. */
-@Tag("lab")
+/** What a fault in the lab does, and what it does not. Needs root. */
+@Tag("tools")
 class LabFaultTest extends StandInLabs {
     /** Classes that run side by side have labs of their own names. */
     private static final String NAME = "fault-test";

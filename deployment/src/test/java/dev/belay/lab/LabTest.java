@@ -11,8 +11,8 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Real namespaces and cables, with stand-ins for the nodes. Needs root: {@code -Preal}. */
-@Tag("lab")
+/** Real namespaces and cables, with stand-ins for the nodes. Needs root. */
+@Tag("tools")
 class LabTest extends StandInLabs {
     /** Classes that run side by side have labs of their own names. */
     private static final String NAME = "lab-test";

@@ -22,10 +22,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/**
- * What becomes of real files and cables when a part of a node fails. Needs root: {@code -Preal}.
- */
-@Tag("lab")
+/** What becomes of real files and cables when a part of a node fails. Needs root. */
+@Tag("tools")
 class PartFaultTest extends StandInLabs {
     /** Classes that run side by side have labs of their own names. */
     private static final String NAME = "part-test";

@@ -30,14 +30,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Legs and their overlays with the real qemu-img. */
-@Tag("qemu")
-@Execution(ExecutionMode.CONCURRENT)
+@Tag("disks")
 class RealLegTest {
     private static final int MIB = 1024 * 1024;
     private static final Epoch EPOCH = new Epoch(8);

@@ -14,8 +14,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** On this machine's kernel. Needs root. */
-@Tag("qemu")
+@Tag("network")
 @Timeout(300)
+@Tag("smoke")
 class GateTest {
     private static final String TABLE = "belay_gate_test";
     private static final List<String> TAPS = List.of("blytest-gate");

@@ -10,9 +10,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** In a network of its own. Needs root. The deep test of whole drills shows the same in a lab. */
-@Tag("qemu")
-@Tag("deep")
+/** In a network of its own. Needs root. {@code ServerDrillTest} shows the same in a lab. */
+@Tag("network")
 @Timeout(300)
 class KernelIsolationTest {
     /** Whether a connection to a port without a server is refused, or gets no answer. */

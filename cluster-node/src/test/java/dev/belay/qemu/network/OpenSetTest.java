@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Against this machine's kernel, with nft as the witness. Needs root. */
-@Tag("qemu")
+@Tag("network")
 @Timeout(300)
 class OpenSetTest {
     private static final Duration LIMIT = Duration.ofSeconds(10);

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** On this machine's kernel. Needs root. */
-@Tag("qemu")
+@Tag("network")
 @Timeout(300)
 class TapsTest {
     private static final String TAP = "blytest-tap";

@@ -19,12 +19,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** On a real QEMU, whose card has a rewriter, and behind that a way out. Needs root. */
-@Tag("qemu")
-@Execution(ExecutionMode.CONCURRENT)
+@Tag("lockstep")
 @Timeout(300)
 class KeptSegmentsTest {
     private static final String TAP = "blytest-kept";

@@ -80,7 +80,7 @@ class GivenUpTest {
 
     /** It gets there as the target of a migration, from a state that says so. */
     @Test
-    @Tag("qemu")
+    @Tag("failover")
     void isEndedByANewProcessOfTheNode() throws Exception {
         var state = dir.resolve("state");
         try (var before = new BareQemu(dir, "-S")) {

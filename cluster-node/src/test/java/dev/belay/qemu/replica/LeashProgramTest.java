@@ -10,7 +10,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The leash keeps its promises. Each of them is a function of deployment/leash/test.sh. */
-@Tag("qemu")
+@Tag("failover")
+@Tag("smoke")
 class LeashProgramTest {
     @Test
     void itKeepsItsPromises() {

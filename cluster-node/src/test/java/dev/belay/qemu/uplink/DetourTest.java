@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Three servers, a switch and a guest on this machine's kernel. Needs root. */
-@Tag("qemu")
+@Tag("network")
 @Timeout(900)
 class DetourTest {
     private static final Duration PATIENCE = Duration.ofSeconds(30);

@@ -140,10 +140,7 @@ class ReleasedNodesTest {
                     List.<Class<?>>of(
                             classes.loadClass("dev.belay.decision.cluster.ClusterState"),
                             classes.loadClass("dev.belay.decision.server.ServerState"),
-                            // That of a VM has moved since the release.
-                            classes.loadClass("dev.belay.vm.VmEntity$Shown")
-                                    .getRecordComponents()[0]
-                                    .getType());
+                            classes.loadClass("dev.belay.decision.vm.state.VmState"));
             return new AnyValue(
                     new Random(1),
                     Adapter.toTyped(system.deadLetters()),
@@ -159,7 +156,7 @@ class ReleasedNodesTest {
 
     @BeforeAll
     static void start() throws Exception {
-        released = Node.of(ReleasedBuild.of("75f8453a"));
+        released = Node.of(ReleasedBuild.last());
         present = Node.of(ReleasedNodesTest.class.getClassLoader());
     }
 
@@ -197,7 +194,7 @@ class ReleasedNodesTest {
                         k % 2 == 0
                                 ? values.of(type.getValue())
                                 : values.of(type.getValue(), from::withoutNews);
-                if (from != present || needed(value) == ClusterVersion.OLDEST) {
+                if (from != present || needed(value) <= ClusterVersion.OLDEST) {
                     said++;
                     comesBack(from, to, value).ifPresent(why -> wrong.putIfAbsent(name, why));
                 }

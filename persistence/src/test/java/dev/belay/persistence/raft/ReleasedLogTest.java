@@ -29,13 +29,12 @@ import org.junit.jupiter.params.provider.ValueSource;
  * ReleasedDataTest} looks at all that a cluster stored, but needs QEMU.
  */
 class ReleasedLogTest {
-    private static final Path RELEASED =
-            Path.of("../src/test/releases").toAbsolutePath();
+    private static final Path RELEASED = Path.of("../src/test/releases").toAbsolutePath();
 
     @TempDir Path folder;
 
     @ParameterizedTest
-    @ValueSource(strings = {"126c844", "75f8453a"})
+    @ValueSource(strings = {"126c844", "0.1.0", "0.2.0"})
     void everyCommandIsAppliedAndEveryEventIsRead(String release) throws Exception {
         var told =
                 Pattern.compile("\"event\":\\{\"type\":\"(\\w+)\"")

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ReleasedVotersTest {
     private static final String RAFT = "dev.belay.persistence.raft.";
     private static final int VALUES = 2000;
-    private static final ReleasedBuild RELEASED = ReleasedBuild.of("75f8453a");
+    private static final ReleasedBuild RELEASED = ReleasedBuild.last();
     private static final ClassLoader PRESENT = ReleasedVotersTest.class.getClassLoader();
 
     /** What is said only from the next version on, or, as for Raise, to get there. */

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A voter's machine loses its power, so that no FIN and no RST tells the others, and comes back
  * with the same address. Needs root, for a network namespace that is the machine.
  */
-@Tag("lab")
+@Tag("journal")
 class SilentVoterTest {
     private static final String MACHINE = "belay-silent-c";
     private static final String SWITCH = "blysilent";

@@ -18,15 +18,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * The disk of the journal's leader neither works nor fails: whoever writes to it waits, as with a
  * dying disk or a controller that hangs. Needs root, for a file system that can be frozen.
  */
-@Tag("lab")
-@Execution(ExecutionMode.CONCURRENT)
+@Tag("journal")
 class StillLeaderTest {
     /** On a busy machine. */
     private static final Duration PATIENCE = Duration.ofSeconds(60);

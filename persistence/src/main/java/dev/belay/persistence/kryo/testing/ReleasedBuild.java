@@ -12,27 +12,19 @@ import java.nio.file.Path;
  * what this build has.
  */
 public final class ReleasedBuild extends URLClassLoader {
-    private static final Path RELEASED =
-            Path.of("../src/test/releases").toAbsolutePath();
+    /** The directory with the jars of the last release. */
+    public static final Path JARS = Path.of("../src/test/releases/last/jars").toAbsolutePath();
 
     private ReleasedBuild(URL... jars) {
         super("released", jars, ReleasedBuild.class.getClassLoader());
     }
 
-    /**
-     * @param commit the folder of its jars among the test resources
-     */
-    public static ReleasedBuild of(String commit) {
-        try (var files = Files.list(jars(commit))) {
+    public static ReleasedBuild last() {
+        try (var files = Files.list(JARS)) {
             return new ReleasedBuild(files.map(ReleasedBuild::url).toArray(URL[]::new));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-    }
-
-    /** The folder with the jars of that release. */
-    public static Path jars(String commit) {
-        return RELEASED.resolve(commit).resolve("jars");
     }
 
     private static URL url(Path jar) {

@@ -1,0 +1,103 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A new user follows the manual, and pastes exactly what Belay prints. */
+@Tag("join")
+@Tag("smoke")
+class FirstDayTest {
+    private static final Guest WEB = new Guest("203.0.113.100");
+
+    @TempDir Path directory;
+
+    @Test
+    void fromEmptyMachinesToARestoredVm() throws IOException {
+        try (var machines = new Machines(directory, Map.of())) {
+            formACluster(machines);
+            var invitation = machines.run("alpha", "belay user add ada --role admin");
+            createAVm(machines);
+            logInForTheFirstTime(invitation);
+            backUpAndRestore(machines);
+        }
+    }
+
+    private static void formACluster(Machines machines) throws IOException {
+        var founded = machines.run("alpha", "belay init");
+        assertThat(machines.run("bravo", find("belay join .*", founded).group()))
+                .contains("bravo is up");
+        var ticket = machines.run("alpha", "belay server add");
+        assertThat(machines.run("witness", find("belay join .*", ticket).group() + " --witness"))
+                .contains("witness is up");
+    }
+
+    private void createAVm(Machines machines) throws IOException {
+        var file =
+                Files.writeString(
+                        directory.resolve("web.yaml"),
+                        """
+                        name: web
+                        memoryMiB: 128
+                        kernel: %s
+                        initrd: %s
+                        commandLine: console=ttyS0 quiet panic=-1 no_timer_check tsc=unstable belay.ip=%s/24
+                        disks: [{name: data, kind: mirrored, sizeMiB: 64}]
+                        nics: [{bridge: br0}]
+                        """
+                                .formatted(
+                                        System.getenv("BELAY_GUEST_KERNEL"),
+                                        System.getenv("BELAY_GUEST_INITRD"),
+                                        WEB.address()));
+        machines.run("alpha", "belay vm create --wait -f " + file);
+        await().atMost(Cluster.PATIENCE).until(WEB::answers);
+    }
+
+    private void logInForTheFirstTime(String invitation) throws IOException {
+        var printed = find("belay login (\\S+) (\\S+)", invitation);
+        try (var browser = new Browser(Files.createDirectory(directory.resolve("browser")))) {
+            browser.open(URI.create("https://" + printed.group(1)));
+            browser.click("This is my first time");
+            browser.fill("invitation", printed.group(2));
+            browser.fill("password", "correct horse");
+            browser.click("Log in");
+
+            browser.awaitText("body", "ada", "web", "everything is protected");
+            assertThat(browser.thrown()).isEmpty();
+        }
+    }
+
+    private void backUpAndRestore(Machines machines) throws IOException {
+        var backups = Files.createDirectory(directory.resolve("backups"));
+        assertThat(WEB.append("before the backup")).contains(1L);
+        var saved = machines.run("alpha", "belay vm backup web --to " + backups);
+        assertThat(WEB.append("after the backup")).contains(2L);
+        var boot = WEB.bootId().orElseThrow();
+
+        machines.run("alpha", "belay vm stop web --wait");
+        machines.run("alpha", "belay vm delete web");
+        machines.run("alpha", "belay vm restore " + find(backups + "/web-[-\\d]+", saved).group());
+
+        await().atMost(Cluster.PATIENCE).until(WEB::answers);
+        assertThat(WEB.bootId().orElseThrow()).isNotEqualTo(boot);
+        assertThat(WEB.lines()).as("lines on the restored disk").isEqualTo(1);
+    }
+
+    private static MatchResult find(String pattern, String output) {
+        return Pattern.compile(pattern)
+                .matcher(output)
+                .results()
+                .findFirst()
+                .orElseThrow(() -> new AssertionError("Expected " + pattern + " in: " + output));
+    }
+}

@@ -1,0 +1,57 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** {@code ./belay lint} finds mistakes in new files, and leaves the exempt ones alone. */
+@Tag("tools")
+class LintTest {
+    private static final String CONSOLE = "cluster-node/src/main/resources/dev/belay/console";
+
+    @TempDir Path checkout;
+
+    private String lint() throws IOException {
+        return Script.run("../../deployment/lint/lint.sh", checkout.toString());
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    new-script | #!/bin/sh\\nrm $1\\n                  | SC2086
+                    new.js     | export const same = 1 == 2 + 3;     | eqeqeq
+                    new.js     | export const twice = (n) => 2 * n;  | TS7006
+                    """)
+    void aMistakeInANewFileFails(String file, String text, String finding) throws IOException {
+        Files.writeString(checkout.resolve(file), text.translateEscapes());
+
+        assertThatThrownBy(this::lint).hasMessageContaining(finding);
+    }
+
+    @Test
+    void aTypedFileMayImportLitHtmlAndAnExemptFile() throws IOException {
+        var console = Files.createDirectories(checkout.resolve(CONSOLE));
+        Files.writeString(console.resolve("words.js"), "export var twice = (n) => 2 * n;\n");
+        Files.writeString(
+                console.resolve("new.js"),
+                """
+                import { html } from './lit-html.js';
+                import { twice } from './words.js';
+
+                /** @param {number} n */
+                export const view = (n) => html`<p>${twice(n)}</p>`;
+                """);
+
+        assertThat(lint()).contains("lint passed", "JavaScript files: 1");
+    }
+}

@@ -1,0 +1,62 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * A cluster that 0.2.0 founded with {@code belay init} starts with this version, and its accounts
+ * and its token still log in. See {@code releases/README.md}.
+ */
+@Tag("update")
+class ReleasedAccountsTest {
+    private static final Path RECORDED = Path.of("releases/0.2.0/accounts").toAbsolutePath();
+    private static final Instant POWER_IS_BACK = Instant.parse("2026-12-26T17:40:00Z");
+
+    @TempDir Path directory;
+
+    @Test
+    void passwordsAndTheTokenStillWork() throws IOException {
+        Script.run("tar", "xJf", RECORDED + "/data.tar.xz", "-C", directory.toString());
+        try (var machines =
+                new Machines(directory, RecordedTime.environment(POWER_IS_BACK, directory))) {
+            for (var machine : Machines.NAMES) {
+                machines.run(machine, "systemctl enable --now belay-node");
+            }
+            ReleasedCluster.awaitThat(() ->
+                    assertThat(machines.run("alpha", "belay server list"))
+                            .containsPattern("(?s)alpha .* up .*bravo .* up .*witness .* up "));
+
+            assertThat(logIn(machines, "ada", "correct horse")).contains("You are ada, admin");
+            assertThat(logIn(machines, "bob", "battery staple"))
+                    .contains("You are bob, operator of web*");
+            assertThatThrownBy(() -> logIn(machines, "ada", "battery staple"))
+                    .hasMessageContaining("password");
+
+            assertThat(withToken(machines, "server list")).contains("alpha", "bravo", "witness");
+            assertThatThrownBy(() -> withToken(machines, "disarm --for 1m"))
+                    .hasMessageContaining("viewer");
+        }
+    }
+
+    /** Logs in from another machine, with the fingerprint that 0.2.0 printed. */
+    private String logIn(Machines machines, String user, String password) throws IOException {
+        return machines.run(
+                "bravo",
+                "echo '%s' | HOME=%s belay login 198.51.100.11:7350 --user %s --fingerprint $(cat %s/fingerprint)"
+                        .formatted(password, directory, user, RECORDED));
+    }
+
+    private String withToken(Machines machines, String command) throws IOException {
+        return machines.run(
+                "bravo",
+                "belay %s --api https://198.51.100.11:7350 --token-file %s/token --ca-file %s/alpha/data/endpoint.pem"
+                        .formatted(command, RECORDED, directory));
+    }
+}

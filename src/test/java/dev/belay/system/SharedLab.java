@@ -1,0 +1,59 @@
+package dev.belay.system;
+
+import dev.belay.lab.Lab;
+import java.util.Comparator;
+import java.util.Optional;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.ClassDescriptor;
+import org.junit.jupiter.api.ClassOrderer;
+import org.junit.jupiter.api.ClassOrdererContext;
+import org.junit.jupiter.api.extension.BeforeAllCallback;
+import org.junit.jupiter.api.extension.ExtensionContext;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.platform.commons.support.AnnotationSupport;
+
+/**
+ * The lab that test classes hand on to each other. JUnit applies this to every class of the module:
+ * those that share the lab run first, and it goes down before any other class starts.
+ */
+public final class SharedLab implements ClassOrderer, BeforeAllCallback {
+    private static final ExtensionContext.Namespace NAMESPACE =
+            ExtensionContext.Namespace.create(SharedLab.class);
+
+    @Override
+    public void orderClasses(ClassOrdererContext context) {
+        context.getClassDescriptors()
+                .sort(
+                        Comparator.comparing((ClassDescriptor one) -> !isUsedBy(one.getTestClass()))
+                                .thenComparing(ClassDescriptor::getDisplayName));
+    }
+
+    @Override
+    public void beforeAll(ExtensionContext context) {
+        if (!isUsedBy(context.getRequiredTestClass())) {
+            idle(context).ifPresent(Lab::down);
+        }
+    }
+
+    /** Returns the lab that the last class left, or a new one. */
+    static Lab take(ExtensionContext context, Supplier<Lab> up) {
+        return idle(context).orElseGet(up);
+    }
+
+    /** Keeps the lab for the next class. JUnit closes it if there is none. */
+    static void giveBack(ExtensionContext context, Lab lab) {
+        context.getRoot().getStore(NAMESPACE).put(Lab.class, lab);
+    }
+
+    private static Optional<Lab> idle(ExtensionContext context) {
+        return Optional.ofNullable(
+                context.getRoot().getStore(NAMESPACE).remove(Lab.class, Lab.class));
+    }
+
+    private static boolean isUsedBy(Class<?> test) {
+        return AnnotationSupport.findAnnotatedFieldValues(
+                        test, RegisterExtension.class, LabExtension.class)
+                .stream()
+                .anyMatch(LabExtension::isShared);
+    }
+}

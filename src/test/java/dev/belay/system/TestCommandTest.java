@@ -1,0 +1,134 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What {@code ./belay test} asks of Maven, and what it keeps. A script stands in for Maven. */
+class TestCommandTest {
+    private static final String LAUNCHER =
+            """
+            set -euo pipefail
+            root=$1 locale=(env)
+            shift
+            . ./run.sh
+            need_root() { :; }
+            run_lint() { echo linted; }
+            find_parts() { echo "parts: $*"; }
+            run_test "$@"
+            """;
+
+    @TempDir Path root;
+
+    @BeforeEach
+    void makeACheckout() throws IOException {
+        var tests = Files.createDirectories(root.resolve("src/test/java")).getParent();
+        Files.createDirectories(root.resolve("actors/src/test/java"));
+        Files.createDirectories(root.resolve("target"));
+        Files.writeString(
+                tests.resolve("topics.txt"),
+                "unit 1 - no QEMU\nlockstep 2 - pairs\nbackup 3 debian,programs backups\n");
+        Files.writeString(tests.resolve("java/SavingTest.java"), "@Tag(\"backup\")\n");
+        Script.standIn(tests, "slowest.sh", "#!/bin/sh\n");
+        Script.standIn(
+                root,
+                "mvnw",
+                """
+                #!/bin/sh
+                echo "maven: $*"
+                [ -n "$BELAY_LAB_LOGS" ] || exit 0
+                mkdir -p "$BELAY_LAB_LOGS" && touch "$BELAY_LAB_LOGS/node.log"
+                [ ! -e "${BELAY_LAB_LOGS%/labs}.fails" ]
+                """);
+    }
+
+    private String test(int expectedStatus, String... words) throws IOException {
+        var command = new ArrayList<>(List.of("bash", "-c", LAUNCHER, "belay", root.toString()));
+        command.addAll(List.of(words));
+        var process = new ProcessBuilder(command).redirectErrorStream(true).start();
+        try (var reader = process.inputReader()) {
+            var output = reader.readAllAsString();
+            assertThat(process.onExit().join().exitValue()).as(output).isEqualTo(expectedStatus);
+            return output;
+        }
+    }
+
+    private Path fail(String run) throws IOException {
+        var results = Files.createDirectories(root.resolve("target/test-results"));
+        return Files.createFile(results.resolve(run + ".fails"));
+    }
+
+    @Test
+    void theDefaultIsLintTheUnitTestsAndTheSmokeSet() throws IOException {
+        assertThat(test(0))
+                .contains("linted", "verify -Dbelay.tags=smoke\n", "passed after")
+                .doesNotContain("debian");
+    }
+
+    @Test
+    void aFailedDefaultRunFails() throws IOException {
+        fail("smoke");
+
+        assertThat(test(1)).contains("failed after", "target/test-results/smoke");
+    }
+
+    @Test
+    void topicsRunInTurnWithThePartsThatTheyNeed() throws IOException {
+        assertThat(test(0, "lockstep", "backup", "-pl", "src/test"))
+                .containsSubsequence(
+                        "guest debian programs",
+                        "-Ponly-tagged -Dbelay.tags=lockstep -pl src/test\n",
+                        "-Ponly-tagged -Dbelay.tags=backup -pl src/test\n");
+    }
+
+    @Test
+    void aNamedTestRunsWhateverItsTopic() throws IOException {
+        assertThat(test(0, "--deep", "-Dtest=SavingTest#once"))
+                .contains("debian", "-Dbelay.tags=any() -Dtest=SavingTest#once -Dbelay.deep=true");
+    }
+
+    @Test
+    void anUnknownTopicIsRefusedBeforeAnythingRuns() throws IOException {
+        assertThat(test(2, "lockstep", "backups"))
+                .contains("no test topic 'backups'", "unit lockstep backup")
+                .doesNotContain("maven:");
+    }
+
+    @Test
+    void onlyAFailedTopicKeepsItsLogsAndLaterOnesStillRun() throws IOException {
+        fail("lockstep");
+
+        assertThat(test(1, "--deep")).containsSubsequence("lockstep   FAILED", "backup     passed");
+        assertThat(root.resolve("target/test-results/lockstep/labs/node.log")).exists();
+        assertThat(root.resolve("target/test-results/backup/labs")).doesNotExist();
+    }
+
+    @Test
+    void aDeepRunResumesUntilAFileChanges() throws IOException {
+        var failure = fail("lockstep");
+        test(1, "--deep");
+        Files.delete(failure);
+
+        assertThat(test(0, "--deep"))
+                .contains("tags=lockstep", "unit       passed earlier", "backup     passed earlier")
+                .doesNotContain("tags=backup");
+        assertThat(test(0, "--deep", "--again")).doesNotContain("earlier");
+        Files.writeString(root.resolve("pom.xml"), "changed");
+        assertThat(test(0, "--deep")).doesNotContain("earlier");
+    }
+
+    @Test
+    void aShorterRunDoesNotCountForADeepOne() throws IOException {
+        test(0, "backup");
+        test(0, "--deep", "lockstep", "-pl", "actors");
+
+        assertThat(test(0, "--deep")).doesNotContain("earlier");
+    }
+}

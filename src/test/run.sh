@@ -1,0 +1,184 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # the launcher sets root
+# Sourced by the launcher for `./belay check`, `lint` and `test`.
+
+topics_file=$root/src/test/topics.txt
+results=$root/target/test-results
+
+topics() { awk '/^[a-z]/ { print $1 }' "$topics_file"; }
+
+tests_help() {
+  cat <<'HELP'
+usage: ./belay check [MAVEN-ARGUMENT…]          format, compile, and run the tests that need neither QEMU nor root
+       ./belay lint                             ShellCheck, ESLint and the JSDoc type check
+       ./belay test [MAVEN-ARGUMENT…]           lint, the tests of check, and a smoke set on real guests
+       ./belay test TOPIC… [MAVEN-ARGUMENT…]    all tests of these topics
+       ./belay test --deep [TOPIC…] [--again]   all topics, or these, with longer random tests. Skips the topics that
+                                                have passed on the same files, unless you add --again
+
+'test' needs root. It runs one lab at a time, and keeps the logs of a failed run in target/test-results.
+
+Topics, with their minutes on two cores, without the build:
+HELP
+  awk '/^[a-z]/ { name = $1; minutes = $2; $1 = $2 = $3 = ""; sub(/^ +/, ""); printf "  %-10s %3d  %s\n", name, minutes, $0 }' \
+    "$topics_file"
+  cat <<'HELP'
+
+One class or method, whatever its topic:
+       ./belay check -pl actors -Dtest=VmLifeTest
+       ./belay test  -pl src/test -Dtest='LockstepTest#aQemuThatHangsIsLeftBehind'
+HELP
+}
+
+run_maven() { # <Maven's goals and arguments…>
+  # -am: a module that is named alone needs others, which have no test of that name.
+  (cd "$root" && "${locale[@]}" ./mvnw -B -am -Dsurefire.failIfNoSpecifiedTests=false "$@")
+}
+
+run_check() {
+  find_build_tools
+  run_maven spotless:apply verify "$@"
+}
+
+run_lint() {
+  "$root/deployment/lint/lint.sh"
+}
+
+tests_misused() { # <what is wrong>
+  printf "belay: %s.\n       See './belay test --help'.\n" "$1" >&2
+  exit 2
+}
+
+need_root() {
+  [ "$(id -u)" = 0 ] || tests_misused "these tests create network namespaces, so they need root. './belay check' does not"
+}
+
+prepare_topics() { # <topic>…
+  local parts=(jdk qemu leash guest)
+  [ -z "${BELAY_ENCRYPTED_LABS:-}" ] || parts+=(tunnel)
+  need_root
+  # shellcheck disable=SC2046 # one word for each part
+  find_parts "${parts[@]}" $(awk -v wanted=" $* " '/^[a-z]/ && index(wanted, " " $1 " ") && $3 != "-" {
+    gsub(/,/, "\n", $3); print $3 }' "$topics_file" | sort -u)
+}
+
+duration() { printf '%d min %02d s' $(($1 / 60)) $(($1 % 60)); } # <seconds>
+
+# Labs save their logs when they go down; those of a run that passed are of no use.
+run_and_keep_logs() { # <name> <Maven's arguments…>
+  local directory=$results/$1 status=0
+  shift
+  rm -rf "$directory"
+  mkdir -p "$directory"
+  touch "$directory/.started"
+  BELAY_LAB_LOGS=$directory/labs run_maven verify "$@" 2>&1 | tee "$directory/maven.log" || status=$?
+  "$root/src/test/slowest.sh" "$directory/.started" "${directory##*/}"
+  if [ "$status" = 0 ]; then
+    rm -rf "$directory/labs"
+  else
+    echo "belay: the output of this run and the logs of its labs are in $directory" >&2
+  fi
+  return "$status"
+}
+
+run_default() { # <Maven's arguments…>
+  local status=0
+  prepare_topics
+  run_lint
+  # Reported in seconds, and not after the tests of the modules before it.
+  (cd "$root" && ./mvnw -B -q spotless:check)
+  run_and_keep_logs smoke -Dbelay.tags=smoke "$@" || status=$?
+  echo "belay: ./belay test $([ "$status" = 0 ] && echo passed || echo failed) after $(duration "$SECONDS")"
+  return "$status"
+}
+
+# Prepares what the topics of the named classes need: a Debian guest takes minutes to build.
+run_named() { # <value of -Dtest> <Maven's arguments…>
+  local pattern patterns tags=
+  IFS=, read -ra patterns <<<"$1"
+  shift
+  for pattern in "${patterns[@]}"; do
+    pattern=${pattern%%#*}
+    tags+=" $(find "$root"/*/src/test/java "$root/src/test/java" -name "${pattern##*[./]}.java" \
+      -exec sed -n 's/^ *@Tag("\(.*\)")/\1/p' {} + | tr '\n' ' ')"
+  done
+  # shellcheck disable=SC2086 # one word for each
+  prepare_topics $tags
+  run_and_keep_logs named '-Dbelay.tags=any()' "$@"
+}
+
+run_topic() { # <topic> <Maven's arguments…>
+  if [ "$1" = unit ]; then
+    run_and_keep_logs "$@"
+  else
+    run_and_keep_logs "$1" -Ponly-tagged "-Dbelay.tags=$1" "${@:2}"
+  fi
+}
+
+# Changes with every file of the checkout, committed or not.
+fingerprint() {
+  (cd "$root" && find . \( -name target -o -name .git -o -name .idea \) -prune -o -type f -print0 |
+    LC_ALL=C sort -z | xargs -0 sha256sum | sha256sum)
+}
+
+# Runs the topics in "chosen" one after the other, also after a failure, and ends with a table.
+run_topics() { # <Maven's arguments…>
+  local topic began result files passed table=() status=0
+  prepare_topics "${chosen[@]}"
+  files="$(fingerprint) $*" # A run of some tests only proves nothing about the others.
+  for topic in "${chosen[@]}"; do
+    passed=$results/$topic/passed
+    if [ -n "$resume" ] && [ "$(cat "$passed" 2>/dev/null)" = "$files" ]; then
+      result="passed earlier"
+    else
+      echo "belay: topic $topic"
+      began=$SECONDS
+      if run_topic "$topic" "$@"; then
+        echo "$files" >"$passed"
+        result="passed  $(duration $((SECONDS - began)))"
+      else
+        status=1
+        result="FAILED  $(duration $((SECONDS - began)))  see $results/$topic"
+      fi
+    fi
+    table+=("$topic" "$result")
+  done
+  echo
+  printf '%-10s %s\n' "${table[@]}"
+  return "$status"
+}
+
+run_test() {
+  local chosen=() maven=() deep='' again='' resume='' named='' word previous=''
+  for word in "$@"; do
+    case $word in
+      --deep) deep=yes ;;
+      --again) again=yes ;;
+      -Dtest=*) named=${word#*=} maven+=("$word") ;;
+      -*) maven+=("$word") ;;
+      *)
+        if [[ $previous =~ ^(-(pl|rf|P|D|T|s|l|f)|--(projects|resume-from|activate-profiles|define|threads|settings))$ ]]; then
+          maven+=("$word")
+        elif topics | grep -qxF -- "$word"; then
+          chosen+=("$word")
+        else
+          tests_misused "there is no test topic '$word'. The topics are: $(topics | xargs)"
+        fi
+        ;;
+    esac
+    previous=$word
+  done
+  [ -n "$deep" ] || [ -z "$again" ] || tests_misused "--again goes with --deep"
+  if [ -n "$deep" ]; then
+    maven+=(-Dbelay.deep=true)
+    [ -n "$again" ] || resume=yes
+    [ ${#chosen[@]} -gt 0 ] || [ -n "$named" ] || mapfile -t chosen < <(topics)
+  fi
+  if [ ${#chosen[@]} -gt 0 ]; then
+    run_topics "${maven[@]}"
+  elif [ -n "$named" ]; then
+    run_named "$named" "${maven[@]}"
+  else
+    run_default "${maven[@]}"
+  fi
+}
