@@ -35,6 +35,10 @@
     <maven.compiler.release>25</maven.compiler.release>
     <scala>2.13</scala>
     <record-builder>52</record-builder>
+    <!-- JVMs for the untagged tests of actors and cluster-node. More than one needs Maven itself to run on Java 25. -->
+    <belay.forks>1</belay.forks>
+    <!-- The build directory of each module. ./belay runs Error Prone in another one, beside the tests. -->
+    <belay.target>target</belay.target>
     <!-- The console's libraries that only npm has. cluster-node fetches them; each has a SHA-512 of its tarball. -->
     <!-- noVNC: shows guests' screens. -->
     <npm.novnc>@novnc/novnc@1.7.0</npm.novnc>
@@ -272,6 +276,7 @@
   </dependencies>
 
   <build>
+    <directory>${project.basedir}/${belay.target}</directory>
     <pluginManagement>
       <plugins>
         <plugin>
@@ -443,7 +448,7 @@
           <properties>
             <configurationParameters>
               junit.platform.reporting.open.xml.enabled = true
-              junit.platform.reporting.output.dir = ${project.build.directory}/times/unit
+              junit.platform.reporting.output.dir = ${project.build.directory}/times/unit-{uniqueNumber}
             </configurationParameters>
           </properties>
         </configuration>

@@ -59,6 +59,23 @@
     </dependency>
   </dependencies>
 
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-surefire-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>default-test</id>
+            <configuration>
+              <forkCount>${belay.forks}</forkCount>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
+
   <profiles>
     <!-- Mutation tests of what decides: ./mvnw -Pmutants -pl actors test-compile pitest:mutationCoverage; the report is in actors/target/pit-reports, docs/developer/explorer.md tells more. -->
     <profile>

@@ -94,6 +94,18 @@
 
   <build>
     <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-surefire-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>default-test</id>
+            <configuration>
+              <forkCount>${belay.forks}</forkCount>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <!-- The console's libraries. The build fails without them. -->
       <plugin>
         <groupId>org.codehaus.mojo</groupId>

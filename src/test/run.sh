@@ -35,9 +35,39 @@ run_maven() { # <Maven's goals and arguments…>
   (cd "$root" && "${locale[@]}" ./mvnw -B -am -Dsurefire.failIfNoSpecifiedTests=false "$@")
 }
 
+# The tests compile without Error Prone, in a quarter of the time.
+build_and_test() { run_maven verify -Dbelay.checks=-Xlint:none -Dspotless.check.skip -Dbelay.forks=2 "$@"; }
+
+# Runs a command, and beside it the format check, Error Prone and NullAway. They have the lowest priority, so they get
+# the processors while tests wait.
+with_analysis() { # <command…>
+  local log=$results/analysis.log status=0
+  mkdir -p "$results"
+  (cd "$root" && exec nice -n 19 "${locale[@]}" ./mvnw -B -Dbelay.target=target/analysis test-compile) >"$log" 2>&1 &
+  analysis=$!
+  trap 'kill "$analysis" 2>/dev/null' EXIT # it ignores Ctrl-C, as it runs in the background
+  "$@" || status=$?
+  [ "$status" = 0 ] || kill "$analysis" 2>/dev/null || true
+  if wait "$analysis"; then
+    echo "belay: Error Prone and the format check passed; warnings are in $log"
+  elif [ "$status" = 0 ]; then
+    status=1
+    grep -F '[ERROR]' "$log" >&2 || true
+    echo "belay: Error Prone or the format check failed; see $log" >&2
+  fi
+  trap - EXIT
+  return "$status"
+}
+
 run_check() {
   find_build_tools
-  run_maven spotless:apply verify "$@"
+  if [ $# -gt 0 ]; then
+    run_maven spotless:apply verify "$@"
+  else
+    run_maven -q spotless:apply
+    with_analysis build_and_test
+    echo "belay: ./belay check passed after $(duration "$SECONDS")"
+  fi
 }
 
 run_lint() {
@@ -71,7 +101,7 @@ run_and_keep_logs() { # <name> <Maven's arguments…>
   rm -rf "$directory"
   mkdir -p "$directory"
   touch "$directory/.started"
-  BELAY_LAB_LOGS=$directory/labs run_maven verify "$@" 2>&1 | tee "$directory/maven.log" || status=$?
+  BELAY_LAB_LOGS=$directory/labs build_and_test "$@" 2>&1 | tee "$directory/maven.log" || status=$?
   "$root/src/test/slowest.sh" "$directory/.started" "${directory##*/}"
   if [ "$status" = 0 ]; then
     rm -rf "$directory/labs"
@@ -85,9 +115,7 @@ run_default() { # <Maven's arguments…>
   local status=0
   prepare_topics
   run_lint
-  # Reported in seconds, and not after the tests of the modules before it.
-  (cd "$root" && ./mvnw -B -q spotless:check)
-  run_and_keep_logs smoke -Dbelay.tags=smoke "$@" || status=$?
+  { run_topic unit "$@" && run_topic smoke "$@"; } || status=$?
   echo "belay: ./belay test $([ "$status" = 0 ] && echo passed || echo failed) after $(duration "$SECONDS")"
   return "$status"
 }
@@ -109,7 +137,7 @@ run_named() { # <value of -Dtest> <Maven's arguments…>
 
 run_topic() { # <topic> <Maven's arguments…>
   if [ "$1" = unit ]; then
-    run_and_keep_logs "$@"
+    with_analysis run_and_keep_logs "$@"
   else
     run_and_keep_logs "$1" -Ponly-tagged "-Dbelay.tags=$1" "${@:2}"
   fi

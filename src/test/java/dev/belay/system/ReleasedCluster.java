@@ -95,7 +95,7 @@ abstract class ReleasedCluster {
         private final List<Path> links = new ArrayList<>();
 
         /**
-         * @param release its directory in {@code releases}
+         * @param release the name of its directory
          */
         Stored(String release) {
             folder = RELEASED.resolve(release);

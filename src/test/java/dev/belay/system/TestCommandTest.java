@@ -29,7 +29,8 @@ class TestCommandTest {
 
     @BeforeEach
     void makeACheckout() throws IOException {
-        var tests = Files.createDirectories(root.resolve("src/test/java")).getParent();
+        var tests = root.resolve("src/test");
+        Files.createDirectories(tests.resolve("java"));
         Files.createDirectories(root.resolve("actors/src/test/java"));
         Files.createDirectories(root.resolve("target"));
         Files.writeString(
@@ -43,7 +44,7 @@ class TestCommandTest {
                 """
                 #!/bin/sh
                 echo "maven: $*"
-                [ -n "$BELAY_LAB_LOGS" ] || exit 0
+                case $* in *test-compile) exec test ! -e target/test-results/analysis.fails ;; esac
                 mkdir -p "$BELAY_LAB_LOGS" && touch "$BELAY_LAB_LOGS/node.log"
                 [ ! -e "${BELAY_LAB_LOGS%/labs}.fails" ]
                 """);
@@ -68,7 +69,12 @@ class TestCommandTest {
     @Test
     void theDefaultIsLintTheUnitTestsAndTheSmokeSet() throws IOException {
         assertThat(test(0))
-                .contains("linted", "verify -Dbelay.tags=smoke\n", "passed after")
+                .containsSubsequence(
+                        "linted",
+                        "verify",
+                        "Error Prone and the format check passed",
+                        "-Dbelay.tags=smoke\n",
+                        "passed after")
                 .doesNotContain("debian");
     }
 
@@ -77,6 +83,15 @@ class TestCommandTest {
         fail("smoke");
 
         assertThat(test(1)).contains("failed after", "target/test-results/smoke");
+    }
+
+    @Test
+    void aFindingOfErrorProneFailsTheRun() throws IOException {
+        fail("analysis");
+
+        assertThat(test(1))
+                .contains("Error Prone or the format check failed")
+                .doesNotContain("tags=smoke");
     }
 
     @Test

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.Objects;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -73,6 +74,6 @@ class ThirdReleaseDataTest extends ReleasedCluster {
                 lab.name());
 
         new Cluster(lab).awaitRunning("again");
-        awaitLines("again", STORED.disks().get("web"));
+        awaitLines("again", Objects.requireNonNull(STORED.disks().get("web")));
     }
 }

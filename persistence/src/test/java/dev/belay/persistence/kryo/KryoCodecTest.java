@@ -3,6 +3,7 @@ package dev.belay.persistence.kryo;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.belay.cluster.ClusterVersion;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
@@ -301,7 +302,7 @@ class KryoCodecTest {
         assertThatThrownBy(() ->
                         mapsOf(new LaterTown("", 0, Optional.empty(), List.of("Main Street")), 3))
                 .hasMessageContaining("LaterTown is registered with 3 components, but has 4")
-                .hasMessageContaining("cluster version 2");
+                .hasMessageContaining("cluster version " + ClusterVersion.NEWEST);
     }
 
     @Test

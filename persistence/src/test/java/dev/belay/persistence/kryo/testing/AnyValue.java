@@ -1,5 +1,6 @@
 package dev.belay.persistence.kryo.testing;
 
+import java.lang.reflect.Constructor;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
@@ -34,6 +35,12 @@ public final class AnyValue {
     private final Optional<ActorRef<?>> somebody;
     private final List<Class<?>> forVariables;
     private final Predicate<Class<?>> said;
+
+    // Reflection takes longer than all else here.
+    private final Map<Class<?>, List<Class<?>>> choices = new HashMap<>();
+    private final Map<Class<?>, Constructor<?>> constructors = new HashMap<>();
+    private final Map<Class<?>, List<Type>> componentTypes = new HashMap<>();
+
     private UnaryOperator<Object> made = UnaryOperator.identity();
 
     /** For values without actors and type variables. */
@@ -88,7 +95,7 @@ public final class AnyValue {
             return any(List.of(raw.getEnumConstants()));
         }
         if (raw.isSealed()) {
-            return of(any(records(raw).filter(said).toList()));
+            return of(any(choices.computeIfAbsent(raw, _ -> records(raw).filter(said).toList())));
         }
         if (raw == Optional.class) {
             return random.nextBoolean() ? Optional.empty() : Optional.of(of(argument(type, 0)));
@@ -144,22 +151,33 @@ public final class AnyValue {
         return all.get(random.nextInt(all.size()));
     }
 
+    private static Constructor<?> constructor(Class<?> record) {
+        try {
+            var constructor =
+                    record.getDeclaredConstructor(
+                            Arrays.stream(record.getRecordComponents())
+                                    .map(RecordComponent::getType)
+                                    .toArray(Class<?>[]::new));
+            constructor.setAccessible(true);
+            return constructor;
+        } catch (NoSuchMethodException e) {
+            throw new IllegalArgumentException("Expected a record, but got " + record, e);
+        }
+    }
+
     /** Some records refuse some values: then others are tried. */
     private Object record(Class<?> type) {
-        var components = type.getRecordComponents();
+        var components =
+                componentTypes.computeIfAbsent(
+                        type,
+                        _ ->
+                                Arrays.stream(type.getRecordComponents())
+                                        .map(RecordComponent::getGenericType)
+                                        .toList());
+        var constructor = constructors.computeIfAbsent(type, AnyValue::constructor);
         for (int k = 0; k < TRIES; k++) {
-            var values =
-                    Arrays.stream(components)
-                            .map(RecordComponent::getGenericType)
-                            .map(this::of)
-                            .toArray();
+            var values = components.stream().map(this::of).toArray();
             try {
-                var constructor =
-                        type.getDeclaredConstructor(
-                                Arrays.stream(components)
-                                        .map(RecordComponent::getType)
-                                        .toArray(Class<?>[]::new));
-                constructor.setAccessible(true);
                 return made.apply(constructor.newInstance(values));
             } catch (InvocationTargetException _) {
                 // Others may do.
