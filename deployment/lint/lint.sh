@@ -29,9 +29,8 @@ shell_scripts() {
 install_tools() {
   lock lint
   [ ! -d "$tools" ] || return 0
-  staging
   mkdir "$belay_staging/tools"
-  cp "$here"/{package.json,package-lock.json,eslint.config.js} "$belay_staging/tools"
+  cp "$here"/{package.json,package-lock.json,eslint.config.js,tsconfig.json} "$belay_staging/tools"
   quietly "installing ESLint and TypeScript" "$belay_cache/lint.log" \
     npm ci --prefix "$belay_staging/tools" --ignore-scripts --no-audit --no-fund ${BELAY_NPM:+"--registry=$BELAY_NPM"}
   publish "$belay_staging/tools" "$tools"
@@ -39,19 +38,24 @@ install_tools() {
 
 # TypeScript also reports on the files that these import, some of which are exempt.
 check_types() { # <file>…
-  local output errors status=0
-  output=$("$tools/node_modules/.bin/tsc" --noEmit --pretty false --allowJs --checkJs --strict --skipLibCheck \
-    --target es2023 --module esnext --moduleResolution bundler --lib es2023,dom,dom.iterable \
-    --rootDirs "cluster-node/src/main/resources/dev/belay/console,$tools/node_modules/lit-html" "$@" 2>&1) || status=$?
+  local output errors
+  # shellcheck disable=SC2016 # JavaScript's own
+  node -e '
+    const [tools, ...files] = process.argv.slice(1).map((file) => require("path").resolve(file));
+    // The console serves lit-html beside its own files.
+    const rootDirs = [`${process.cwd()}/cluster-node/src/main/resources/dev/belay/console`, `${tools}/node_modules/lit-html`];
+    console.log(JSON.stringify({ extends: `${tools}/tsconfig.json`, compilerOptions: { rootDirs }, files }));
+  ' "$tools" "$@" >"$belay_staging/tsconfig.json"
+  output=$("$tools/node_modules/.bin/tsc" --pretty false --project "$belay_staging" 2>&1) && return
   errors=$(awk -F '(' 'NR == FNR { exempt[$0]; next } /^[^ ]/ { hide = ($1 in exempt) } !hide' "$here/exempt.txt" - <<<"$output")
-  [ "$status" != 0 ] || return 0
   [ -n "$output" ] && [ -z "$errors" ] && return
   echo "$errors"
   return 1
 }
 
 "$here/../setup/packages.sh" --only shellcheck npm
-tools=$belay_cache/lint-$(cat "$here"/{package-lock.json,eslint.config.js} | sha256sum | cut -c 1-12)
+tools=$belay_cache/lint-$(cat "$here"/{package-lock.json,eslint.config.js,tsconfig.json} | sha256sum | cut -c 1-12)
+staging
 install_tools
 
 mapfile -t scripts < <(shell_scripts)

@@ -55,6 +55,8 @@ need_tunnel() {
   export BELAY_WIREGUARD_GO
 }
 
+need_browser() { need_packages chromium chromedriver:chromium-driver; }
+
 # A guest of real programs, and what their clients are here.
 need_programs() {
   "$belay_deployment/setup/packages.sh" ssh:openssh-client smbclient

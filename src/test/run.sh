@@ -84,7 +84,7 @@ need_root() {
 }
 
 prepare_topics() { # <topic>…
-  local parts=(jdk qemu leash guest)
+  local parts=(jdk qemu leash guest browser)
   [ -z "${BELAY_ENCRYPTED_LABS:-}" ] || parts+=(tunnel)
   need_root
   # shellcheck disable=SC2046 # one word for each part

@@ -5,7 +5,7 @@
 # usage: machines.sh up DIRECTORY BELAY NAME…      prints "up"; the machines lose power when standard input ends
 #        machines.sh on DIRECTORY NAME COMMAND…    runs a command as root of a machine
 #
-# The machines are 198.51.100.11, .12, … on the cluster network. Their bridges br0 are on 203.0.113.0/24. This host is .1
+# The machines are 10.98.0.11, .12, … on the cluster network. Their bridges br0 are on 10.99.0.0/24. This host is .1
 # on both. DIRECTORY/NAME has etc, data and node.log, and may have the files of an earlier run.
 set -euo pipefail
 self=$(readlink -f "$0")
@@ -29,6 +29,7 @@ boot() { # <name>
   ip link set lo up
   if [ "$1" != switch ]; then
     mkdir -p "$own"/{etc,data} /var/lib/belay
+    mount -t sysfs sysfs /sys
     mount -t tmpfs tmpfs /run
     mkdir -p /run/systemd/system /run/etc/{upper,work}
     mount -t overlay overlay -o lowerdir=/etc,upperdir=/run/etc/upper,workdir=/run/etc/work /etc
@@ -52,6 +53,10 @@ connect() { # <process> <interface> <bridge of the switch>
 }
 
 add_network() { # <bridge of the switch> <address of this host>
+  if ip route show match "$2" | grep -qv '^default'; then
+    echo "machines.sh: this host already has a route to $2, which the test machines would take over"
+    exit 1
+  fi
   ip_of switch link add "$1" up type bridge
   connect $$ "belay-$1" "$1"
   ip address add "$2" dev "belay-$1"
@@ -81,11 +86,11 @@ up() { # <belay> <name>…
   printf '#!/usr/bin/env bash\nexec %q systemctl %q "$@"\n' "$self" "$directory" >"$directory/bin/systemctl"
   chmod 755 "$directory/bin/systemctl"
   hold switch --net
-  add_network cluster 198.51.100.1/24
+  add_network cluster 10.98.0.1/24
   trap remove_networks EXIT
-  add_network clients 203.0.113.1/24
+  add_network clients 10.99.0.1/24
   for name in "${@:2}"; do
-    add_machine "$name" "198.51.100.$number/24"
+    add_machine "$name" "10.98.0.$number/24"
     number=$((number + 1))
   done
   echo up

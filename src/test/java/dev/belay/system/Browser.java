@@ -60,8 +60,6 @@ final class Browser implements AutoCloseable {
      * @param folder takes all that the browser writes
      */
     Browser(Path folder) throws IOException {
-        Script.run(
-                "../../deployment/setup/packages.sh", "chromium", "chromedriver:chromium-driver");
         var log = folder.resolve("driver.log");
         driver =
                 new ProcessBuilder("chromedriver", "--port=0")

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("join")
 @Tag("smoke")
 class FirstDayTest {
-    private static final Guest WEB = new Guest("203.0.113.100");
+    private static final Guest WEB = new Guest("10.99.0.100");
 
     @TempDir Path directory;
 

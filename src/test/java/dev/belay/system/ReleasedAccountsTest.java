@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("update")
 class ReleasedAccountsTest {
     private static final Path RECORDED = Path.of("releases/0.2.0/accounts").toAbsolutePath();
-    private static final Instant POWER_IS_BACK = Instant.parse("2026-12-26T17:40:00Z");
+    private static final Instant POWER_IS_BACK = Instant.parse("2026-12-26T18:11:00Z");
 
     @TempDir Path directory;
 
@@ -40,7 +40,7 @@ class ReleasedAccountsTest {
                     .hasMessageContaining("password");
 
             assertThat(withToken(machines, "server list")).contains("alpha", "bravo", "witness");
-            assertThatThrownBy(() -> withToken(machines, "disarm --for 1m"))
+            assertThatThrownBy(() -> withToken(machines, "disarm --for 1m --reason test"))
                     .hasMessageContaining("viewer");
         }
     }
@@ -49,14 +49,14 @@ class ReleasedAccountsTest {
     private String logIn(Machines machines, String user, String password) throws IOException {
         return machines.run(
                 "bravo",
-                "echo '%s' | HOME=%s belay login 198.51.100.11:7350 --user %s --fingerprint $(cat %s/fingerprint)"
+                "echo '%s' | HOME=%s belay login 10.98.0.11:7350 --user %s --fingerprint $(cat %s/fingerprint)"
                         .formatted(password, directory, user, RECORDED));
     }
 
     private String withToken(Machines machines, String command) throws IOException {
         return machines.run(
                 "bravo",
-                "belay %s --api https://198.51.100.11:7350 --token-file %s/token --ca-file %s/alpha/data/endpoint.pem"
+                "belay %s --api https://10.98.0.11:7350 --token-file %s/token --ca-file %s/alpha/data/endpoint.pem"
                         .formatted(command, RECORDED, directory));
     }
 }

@@ -98,7 +98,7 @@ class TestCommandTest {
     void topicsRunInTurnWithThePartsThatTheyNeed() throws IOException {
         assertThat(test(0, "lockstep", "backup", "-pl", "src/test"))
                 .containsSubsequence(
-                        "guest debian programs",
+                        "browser debian programs",
                         "-Ponly-tagged -Dbelay.tags=lockstep -pl src/test\n",
                         "-Ponly-tagged -Dbelay.tags=backup -pl src/test\n");
     }

@@ -16,7 +16,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -40,15 +39,6 @@ class ConsolePageTest {
     private final TestNode node = new TestNode();
 
     @TempDir private Path folder;
-
-    @BeforeAll
-    static void findBrowser() throws Exception {
-        var installer =
-                new ProcessBuilder("../deployment/setup/packages.sh", "chromium")
-                        .inheritIO()
-                        .start();
-        assertThat(installer.waitFor()).as("chromium, see above").isZero();
-    }
 
     @AfterEach
     void close() {
