@@ -9,7 +9,7 @@ topics() { awk '/^[a-z]/ { print $1 }' "$topics_file"; }
 
 tests_help() {
   cat <<'HELP'
-usage: ./belay check [MAVEN-ARGUMENT…]          format, compile, and run the tests that need neither QEMU nor root
+usage: ./belay check [MAVEN-ARGUMENT…]          format, compile, and run the unit tests; needs neither QEMU nor root
        ./belay lint                             ShellCheck, ESLint and the JSDoc type check
        ./belay test [MAVEN-ARGUMENT…]           lint, the tests of check, and a smoke set on real guests
        ./belay test TOPIC… [MAVEN-ARGUMENT…]    all tests of these topics
@@ -24,7 +24,7 @@ HELP
     "$topics_file"
   cat <<'HELP'
 
-One class or method, whatever its topic:
+One unit test, and one test of any topic:
        ./belay check -pl actors -Dtest=VmLifeTest
        ./belay test  -pl src/test -Dtest='LockstepTest#aQemuThatHangsIsLeftBehind'
 HELP
@@ -36,7 +36,7 @@ run_maven() { # <Maven's goals and arguments…>
 }
 
 # The tests compile without Error Prone, in a quarter of the time.
-build_and_test() { run_maven verify -Dbelay.checks=-Xlint:none -Dspotless.check.skip -Dbelay.forks=2 "$@"; }
+verify=(verify -Dbelay.checks=-Xlint:none -Dspotless.check.skip -Dbelay.forks=2)
 
 # Runs a command, and beside it the format check, Error Prone and NullAway. They have the lowest priority, so they get
 # the processors while tests wait.
@@ -62,10 +62,10 @@ with_analysis() { # <command…>
 run_check() {
   find_build_tools
   if [ $# -gt 0 ]; then
-    run_maven spotless:apply verify "$@"
+    run_and_keep_logs check spotless:apply verify "$@"
   else
     run_maven -q spotless:apply
-    with_analysis build_and_test
+    run_topic unit
     echo "belay: ./belay check passed after $(duration "$SECONDS")"
   fi
 }
@@ -95,13 +95,17 @@ prepare_topics() { # <topic>…
 duration() { printf '%d min %02d s' $(($1 / 60)) $(($1 % 60)); } # <seconds>
 
 # Labs save their logs when they go down; those of a run that passed are of no use.
-run_and_keep_logs() { # <name> <Maven's arguments…>
+run_and_keep_logs() { # <name> <Maven's goals and arguments…>
   local directory=$results/$1 status=0
   shift
   rm -rf "$directory"
   mkdir -p "$directory"
   touch "$directory/.started"
-  BELAY_LAB_LOGS=$directory/labs build_and_test "$@" 2>&1 | tee "$directory/maven.log" || status=$?
+  BELAY_LAB_LOGS=$directory/labs run_maven "$@" 2>&1 | tee "$directory/maven.log" || status=$?
+  if [ "$status" = 0 ] && [[ " $*" = *" -Dtest="* ]] && ! grep -q 'Tests run: [1-9]' "$directory/maven.log"; then
+    echo "belay: no test matches -Dtest here" >&2
+    return 1
+  fi
   "$root/src/test/slowest.sh" "$directory/.started" "${directory##*/}"
   if [ "$status" = 0 ]; then
     rm -rf "$directory/labs"
@@ -132,14 +136,14 @@ run_named() { # <value of -Dtest> <Maven's arguments…>
   done
   # shellcheck disable=SC2086 # one word for each
   prepare_topics $tags
-  run_and_keep_logs named '-Dbelay.tags=any()' "$@"
+  run_and_keep_logs named "${verify[@]}" '-Dbelay.tags=any()' "$@"
 }
 
 run_topic() { # <topic> <Maven's arguments…>
   if [ "$1" = unit ]; then
-    with_analysis run_and_keep_logs "$@"
+    with_analysis run_and_keep_logs unit "${verify[@]}" "${@:2}"
   else
-    run_and_keep_logs "$1" -Ponly-tagged "-Dbelay.tags=$1" "${@:2}"
+    run_and_keep_logs "$1" "${verify[@]}" -Ponly-tagged "-Dbelay.tags=$1" "${@:2}"
   fi
 }
 
@@ -152,6 +156,7 @@ fingerprint() {
 # Runs the topics in "chosen" one after the other, also after a failure, and ends with a table.
 run_topics() { # <Maven's arguments…>
   local topic began result files passed table=() status=0
+  trap 'exit 130' INT # Otherwise Ctrl-C would only fail one topic.
   prepare_topics "${chosen[@]}"
   files="$(fingerprint) $*" # A run of some tests only proves nothing about the others.
   for topic in "${chosen[@]}"; do

@@ -53,7 +53,7 @@ connect() { # <process> <interface> <bridge of the switch>
 }
 
 add_network() { # <bridge of the switch> <address of this host>
-  if ip route show match "$2" | grep -qv '^default'; then
+  if [ -n "$(ip route show root "${2%.*}.0/24")" ]; then
     echo "machines.sh: this host already has a route to $2, which the test machines would take over"
     exit 1
   fi

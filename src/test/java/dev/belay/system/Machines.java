@@ -1,5 +1,6 @@
 package dev.belay.system;
 
+import java.nio.file.Files;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -36,7 +37,6 @@ final class Machines implements AutoCloseable {
             close();
         }
         assertThat(said).isEqualTo("up");
-        System.out.println("The machines' logs are in " + directory + "; a failed test keeps them");
     }
 
     /** Runs a line of a root shell there, and returns its output. It must succeed. */
@@ -53,5 +53,18 @@ final class Machines implements AutoCloseable {
     public void close() throws IOException {
         power.getOutputStream().close();
         power.onExit().join();
+        saveLogs();
+    }
+
+    /** Copies the nodes' logs to where {@code ./belay test} keeps those of labs. */
+    private void saveLogs() throws IOException {
+        var logs = System.getenv("BELAY_LAB_LOGS");
+        for (var name : NAMES) {
+            var log = directory.resolve(name).resolve("node.log");
+            if (logs != null && Files.exists(log)) {
+                var copy = Files.createDirectories(Path.of(logs, "machines-" + power.pid(), name));
+                Files.copy(log, copy.resolve("node.log"));
+            }
+        }
     }
 }

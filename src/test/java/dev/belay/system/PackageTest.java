@@ -34,7 +34,7 @@ class PackageTest {
                 packages.toString());
         Script.run(SCRIPT, "make", ROOT.toString());
         Script.run(
-                "releases-package.sh",
+                "resources/released-package.sh",
                 "releases/last",
                 packages.resolve("stage").toString(),
                 ROOT.resolve("root/released.deb").toString());

@@ -23,6 +23,15 @@ class SecondReleaseDataTest extends ReleasedCluster {
         super(LAB, STORED);
     }
 
+    @Test
+    void whatItsNodesDidNotKnowIsRefusedUntilTheUpdateIsFinal() {
+        awaitThat(() -> {
+            var refused = Api.call(LAB.lab(), "POST", "/api/v1/vms/web/move?to=alpha", "");
+            assertThat(refused.status()).isEqualTo(409);
+            assertThat(refused.detail()).contains("belay update --finish");
+        });
+    }
+
     /** A VM can still be made of the disks of {@code kept}, which was deleted. */
     @Test
     void theDisksOfADeletedVmAreKept() {

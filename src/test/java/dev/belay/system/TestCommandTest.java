@@ -44,6 +44,7 @@ class TestCommandTest {
                 """
                 #!/bin/sh
                 echo "maven: $*"
+                case $* in *-Dtest=SavingTest*) echo "Tests run: 1" ;; esac
                 case $* in *test-compile) exec test ! -e target/test-results/analysis.fails ;; esac
                 mkdir -p "$BELAY_LAB_LOGS" && touch "$BELAY_LAB_LOGS/node.log"
                 [ ! -e "${BELAY_LAB_LOGS%/labs}.fails" ]
@@ -107,6 +108,11 @@ class TestCommandTest {
     void aNamedTestRunsWhateverItsTopic() throws IOException {
         assertThat(test(0, "--deep", "-Dtest=SavingTest#once"))
                 .contains("debian", "-Dbelay.tags=any() -Dtest=SavingTest#once -Dbelay.deep=true");
+    }
+
+    @Test
+    void aNameThatMatchesNoTestFails() throws IOException {
+        assertThat(test(1, "-Dtest=TypoTest")).contains("no test matches");
     }
 
     @Test
