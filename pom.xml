@@ -29,7 +29,9 @@
     <!-- The next release. A package of what comes before it is called 0.3.0~snapshot with its time. -->
     <revision>0.3.0-SNAPSHOT</revision>
     <!-- What looks for mistakes while compiling. -Dbelay.checks=-Xlint:none leaves it out, for a quick try. -->
-    <belay.checks>-Xplugin:ErrorProne -XepExcludedPaths:.*/generated-sources/.* -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -Xep:NullAway:ERROR -Xep:MissingCasesInEnumSwitch:ERROR -Xep:StatementSwitchToExpressionSwitch:OFF</belay.checks>
+    <belay.checks>-Xplugin:ErrorProne ${belay.warnings} -XepExcludedPaths:.*/generated-sources/.* -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -Xep:NullAway:ERROR -Xep:MissingCasesInEnumSwitch:ERROR -Xep:StatementSwitchToExpressionSwitch:OFF</belay.checks>
+    <!-- -XepDisableAllWarnings leaves out the checks of Error Prone that cannot fail the build, and a third of its time. -->
+    <belay.warnings>-XepDisableWarningsInGeneratedCode</belay.warnings>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-11-01T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>25</maven.compiler.release>
@@ -37,6 +39,7 @@
     <record-builder>52</record-builder>
     <!-- JVMs for the untagged tests of actors and cluster-node. More than one needs Maven itself to run on Java 25. -->
     <belay.forks>1</belay.forks>
+    <belay.test.jit>-XX:TieredStopAtLevel=1</belay.test.jit>
     <!-- The build directory of each module. ./belay runs Error Prone in another one, beside the tests. -->
     <belay.target>target</belay.target>
     <!-- The console's libraries that only npm has. cluster-node fetches them; each has a SHA-512 of its tarball. -->
@@ -416,6 +419,8 @@
             <arg>-J--sun-misc-unsafe-memory-access=allow</arg>
             <!-- A compiler is over before its own best code would pay: half the processor time. -->
             <arg>-J-XX:TieredStopAtLevel=1</arg>
+            <arg>-J-XX:+UseSerialGC</arg>
+            <arg>-J-Xms512m</arg>
           </compilerArgs>
           <annotationProcessorPaths>
             <path>
@@ -443,7 +448,8 @@
         <configuration>
           <!-- reuseForks=false would load test classes in Maven's own, older JVM. -->
           <reuseForks>true</reuseForks>
-          <argLine>-Xmx512m -XX:+PerfDisableSharedMem --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</argLine>
+          <!-- Most tests wait more than they compute, and what the optimizing compiler takes from them has elections time out. -->
+          <argLine>-Xmx512m ${belay.test.jit} -XX:+UseSerialGC -XX:+PerfDisableSharedMem --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</argLine>
           <trimStackTrace>false</trimStackTrace>
           <properties>
             <configurationParameters>

@@ -56,17 +56,4 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
-  <build>
-    <plugins>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-surefire-plugin</artifactId>
-        <configuration>
-          <!-- As elsewhere, without the compiler that pays later: these tests wait more than they compute, and what it
-               takes from them has elections time out. -->
-          <argLine>-Xmx512m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+PerfDisableSharedMem --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</argLine>
-        </configuration>
-      </plugin>
-    </plugins>
-  </build>
 </project>

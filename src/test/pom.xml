@@ -11,6 +11,10 @@
   </parent>
   <artifactId>belay-system-tests</artifactId>
   <name>Belay: tests across modules</name>
+  <properties>
+    <!-- The explorer computes for long enough. -->
+    <belay.test.jit>-XX:TieredStopAtLevel=4</belay.test.jit>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>dev.belay</groupId>

@@ -4,6 +4,8 @@
 
 topics_file=$root/src/test/topics.txt
 results=$root/target/test-results
+# Maven mostly waits for other processes, and Java's optimizing compiler would only take the processors from those.
+export MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}"
 
 topics() { awk '/^[a-z]/ { print $1 }' "$topics_file"; }
 
@@ -43,13 +45,14 @@ verify=(verify -Dbelay.checks=-Xlint:none -Dspotless.check.skip -Dbelay.forks=2)
 with_analysis() { # <command…>
   local log=$results/analysis.log status=0
   mkdir -p "$results"
-  (cd "$root" && exec nice -n 19 "${locale[@]}" ./mvnw -B -Dbelay.target=target/analysis test-compile) >"$log" 2>&1 &
+  (cd "$root" && exec nice -n 19 "${locale[@]}" ./mvnw -B -Dbelay.target=target/analysis \
+    -Dbelay.warnings=-XepDisableAllWarnings ${is_formatted:+-Dspotless.check.skip} test-compile) >"$log" 2>&1 &
   analysis=$!
   trap 'kill "$analysis" 2>/dev/null' EXIT # it ignores Ctrl-C, as it runs in the background
   "$@" || status=$?
   [ "$status" = 0 ] || kill "$analysis" 2>/dev/null || true
   if wait "$analysis"; then
-    echo "belay: Error Prone and the format check passed; warnings are in $log"
+    echo "belay: Error Prone and the format check passed"
   elif [ "$status" = 0 ]; then
     status=1
     grep -F '[ERROR]' "$log" >&2 || true
@@ -65,6 +68,7 @@ run_check() {
     run_and_keep_logs check spotless:apply verify "$@"
   else
     run_maven -q spotless:apply
+    is_formatted=yes
     run_topic unit
     echo "belay: ./belay check passed after $(duration "$SECONDS")"
   fi

@@ -18,15 +18,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Voters of a journal that one of them founds alone come and go while others write. */
-@Execution(ExecutionMode.CONCURRENT)
+@Tag("journal")
 class ChangingVotersTest {
     private static final Duration EACH_SECOND = Duration.ofMillis(200);
 
