@@ -31,7 +31,7 @@ class ListeningTest {
     /** Of a block that is for documentation. */
     @Test
     void saysThatAnAddressIsNotHere() {
-        assertThatThrownBy(() -> Listening.mustBePossible("192.0.2.77", 1, KEY))
+        assertThatThrownBy(() -> Listening.mustBePossible("192.0.2.77", 7350, KEY))
                 .isInstanceOf(CannotStart.class)
                 .hasMessageContainingAll("192.0.2.77", "No network card here");
     }
