@@ -2,7 +2,7 @@
 # Runs a script beside a Docker engine of its own, whose containers, images, networks and firewall rules are gone when it
 # ends, however it ends.
 #
-# usage: docker-engine.sh FOLDER SCRIPT      `docker` and `docker-compose` work in it. Ends after 15 minutes at the latest
+# usage: docker-engine.sh FOLDER SCRIPT      FOLDER is emptied. `docker` and `docker-compose` work in it. Ends after 15 minutes at the latest
 set -euo pipefail
 deployment=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../../deployment" && pwd -P)
 # shellcheck source=../../../deployment/setup/lib.sh
@@ -40,6 +40,8 @@ enter='
 '
 
 need_engine
+# An earlier engine was killed, and left its pid file and its containers.
+rm -rf --one-file-system "$1"
 mkdir -p "$1"
 exec timeout --kill-after=10 900 unshare --mount --pid --net --fork --kill-child --propagation private \
   bash -euc "$enter" - "$1" "$2" "$compose"
