@@ -20,9 +20,9 @@ usage: ./belay check [MAVEN-ARGUMENT…]          format, compile, and run the u
 
 'test' needs root. It runs one lab at a time, and keeps the logs of a failed run in target/test-results.
 
-Topics, with their minutes on two cores, without the build:
+Topics, with their minutes on two cores, without the build (~ is an estimate):
 HELP
-  awk '/^[a-z]/ { name = $1; minutes = $2; $1 = $2 = $3 = ""; sub(/^ +/, ""); printf "  %-10s %3d  %s\n", name, minutes, $0 }' \
+  awk '/^[a-z]/ { name = $1; minutes = $2; $1 = $2 = $3 = ""; sub(/^ +/, ""); printf "  %-10s %3s  %s\n", name, minutes, $0 }' \
     "$topics_file"
   cat <<'HELP'
 

@@ -362,6 +362,7 @@ class RealMirrorTest {
      * sees what is written.
      */
     @Test
+    @Tag("smoke")
     void nothingIsAcknowledgedWhileTheMirrorIsTakenOut() throws Exception {
         lab.start(lab.a, 1);
         try (var disk = new Chatter(lab.guestAddress(), 8)) {

@@ -98,6 +98,7 @@ class RealLegTest {
     }
 
     @Test
+    @Tag("smoke")
     void aStartTakesInWhatATakeoverLeftAbove() throws IOException {
         var spec = spec(disk("a"), disk("b"));
         legs.makeAnew(spec, EPOCH, Past.RAN, true);
