@@ -5,6 +5,8 @@ import static org.awaitility.Awaitility.await;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabOptions;
 import dev.belay.lab.PartFault;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.util.Map;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -126,7 +128,7 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
     }
 
     @Override
-    public void afterAll(ExtensionContext context) {
+    public void afterAll(ExtensionContext context) throws IOException {
         if (lab == null) {
             return;
         }
@@ -144,7 +146,7 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
         }
     }
 
-    private static void leaveAsFound(Lab lab) {
+    private static void leaveAsFound(Lab lab) throws IOException {
         for (var node : lab.nodes()) {
             lab.start(node);
             lab.resume(node);
@@ -162,5 +164,15 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
                         lab.servers().stream()
                                 .map(server -> cluster.node(server).path("state").asText())
                                 .allMatch("up"::equals));
+        deleteSharedDisks(lab);
+    }
+
+    /** They outlive their VMs, so a later VM of the same name would find an earlier one's data. */
+    private static void deleteSharedDisks(Lab lab) throws IOException {
+        try (var disks = Files.list(Files.createDirectories(lab.sharedFolder()))) {
+            for (var disk : disks.toList()) {
+                Files.delete(disk);
+            }
+        }
     }
 }
