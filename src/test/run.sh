@@ -18,9 +18,10 @@ usage: ./belay check [MAVEN-ARGUMENT…]          format, compile, and run the u
        ./belay test --deep [TOPIC…] [--again]   all topics, or these, with longer random tests. Skips the topics that
                                                 have passed on the same files, unless you add --again
 
-'test' needs root. It runs one lab at a time, and keeps the logs of a failed run in target/test-results.
+'test' needs root, except for the topics unit and explorer. It runs one lab at a time, and keeps the logs of a failed
+run in target/test-results.
 
-Topics, with their minutes on two cores, without the build (~ is an estimate):
+Topics, with their minutes on two cores, without the build:
 HELP
   awk '/^[a-z]/ { name = $1; minutes = $2; $1 = $2 = $3 = ""; sub(/^ +/, ""); printf "  %-10s %3s  %s\n", name, minutes, $0 }' \
     "$topics_file"
@@ -87,13 +88,24 @@ need_root() {
   [ "$(id -u)" = 0 ] || tests_misused "these tests create network namespaces, so they need root. './belay check' does not"
 }
 
-prepare_topics() { # <topic>…
-  local parts=(jdk qemu leash guest browser)
-  [ -z "${BELAY_ENCRYPTED_LABS:-}" ] || parts+=(tunnel)
+prepare_labs() { # <further part>…
   need_root
-  # shellcheck disable=SC2046 # one word for each part
-  find_parts "${parts[@]}" $(awk -v wanted=" $* " '/^[a-z]/ && index(wanted, " " $1 " ") && $3 != "-" {
-    gsub(/,/, "\n", $3); print $3 }' "$topics_file" | sort -u)
+  find_parts jdk qemu leash guest ${BELAY_ENCRYPTED_LABS:+tunnel} "$@"
+}
+
+parts_of() { # <topic>…
+  awk -v wanted=" $* " '/^[a-z]/ && index(wanted, " " $1 " ") { gsub(/,/, "\n", $3); print $3 }' "$topics_file" | sort -u
+}
+
+prepare_topics() { # <topic>…
+  local parts
+  parts=$(parts_of "$@")
+  if [ "$parts" = none ]; then
+    find_build_tools
+  else
+    # shellcheck disable=SC2046 # one word for each part
+    prepare_labs $(grep -vxE -- '-|none' <<<"$parts")
+  fi
 }
 
 duration() { printf '%d min %02d s' $(($1 / 60)) $(($1 % 60)); } # <seconds>
@@ -121,7 +133,7 @@ run_and_keep_logs() { # <name> <Maven's goals and arguments…>
 
 run_default() { # <Maven's arguments…>
   local status=0
-  prepare_topics
+  prepare_labs browser
   run_lint
   { run_topic unit "$@" && run_topic smoke "$@"; } || status=$?
   echo "belay: ./belay test $([ "$status" = 0 ] && echo passed || echo failed) after $(duration "$SECONDS")"
@@ -162,19 +174,21 @@ run_topics() { # <Maven's arguments…>
   local topic began result files passed table=() status=0
   trap 'exit 130' INT # Otherwise Ctrl-C would only fail one topic.
   prepare_topics "${chosen[@]}"
+  mkdir -p "$results/passed"
   files="$(fingerprint) $*" # A run of some tests only proves nothing about the others.
   for topic in "${chosen[@]}"; do
-    passed=$results/$topic/passed
+    passed=$results/passed/$topic
     if [ -n "$resume" ] && [ "$(cat "$passed" 2>/dev/null)" = "$files" ]; then
       result="passed earlier"
     else
       echo "belay: topic $topic"
       began=$SECONDS
       if run_topic "$topic" "$@"; then
-        echo "$files" >"$passed"
+        [ -z "$deep" ] || echo "$files" >"$passed"
         result="passed  $(duration $((SECONDS - began)))"
       else
         status=1
+        rm -f "$passed"
         result="FAILED  $(duration $((SECONDS - began)))  see $results/$topic"
       fi
     fi

@@ -19,7 +19,8 @@ class TestCommandTest {
             root=$1 locale=(env)
             shift
             . ./run.sh
-            need_root() { :; }
+            need_root() { echo "needs root"; }
+            find_build_tools() { :; }
             run_lint() { echo linted; }
             find_parts() { echo "parts: $*"; }
             run_test "$@"
@@ -35,7 +36,7 @@ class TestCommandTest {
         Files.createDirectories(root.resolve("target"));
         Files.writeString(
                 tests.resolve("topics.txt"),
-                "unit 1 - no QEMU\nlockstep 2 - pairs\nbackup 3 debian,programs backups\n");
+                "unit 1 none no QEMU\nlockstep 2 - pairs\nbackup 3 debian,programs backups\n");
         Files.writeString(tests.resolve("java/SavingTest.java"), "@Tag(\"backup\")\n");
         Script.standIn(tests, "slowest.sh", "#!/bin/sh\n");
         Script.standIn(
@@ -71,6 +72,7 @@ class TestCommandTest {
     void theDefaultIsLintTheUnitTestsAndTheSmokeSet() throws IOException {
         assertThat(test(0))
                 .containsSubsequence(
+                        "guest browser\n",
                         "linted",
                         "verify",
                         "Error Prone and the format check passed",
@@ -99,9 +101,15 @@ class TestCommandTest {
     void topicsRunInTurnWithThePartsThatTheyNeed() throws IOException {
         assertThat(test(0, "lockstep", "backup", "-pl", "src/test"))
                 .containsSubsequence(
-                        "browser debian programs",
+                        "guest debian programs\n",
                         "-Ponly-tagged -Dbelay.tags=lockstep -pl src/test\n",
                         "-Ponly-tagged -Dbelay.tags=backup -pl src/test\n");
+    }
+
+    @Test
+    void onlyTopicsWithLabsNeedRoot() throws IOException {
+        assertThat(test(0, "unit")).doesNotContain("needs root", "parts:");
+        assertThat(test(0, "unit", "lockstep")).contains("needs root", "guest\n");
     }
 
     @Test
@@ -143,6 +151,17 @@ class TestCommandTest {
         assertThat(test(0, "--deep", "--again")).doesNotContain("earlier");
         Files.writeString(root.resolve("pom.xml"), "changed");
         assertThat(test(0, "--deep")).doesNotContain("earlier");
+    }
+
+    @Test
+    void aShorterRunUndoesADeepPassOnlyByFailing() throws IOException {
+        test(0, "--deep");
+        test(0, "lockstep");
+        var failure = fail("backup");
+        test(1, "backup");
+        Files.delete(failure);
+
+        assertThat(test(0, "--deep")).contains("lockstep   passed earlier", "tags=backup");
     }
 
     @Test
