@@ -12,6 +12,7 @@ import java.time.ZoneOffset;
 import java.time.temporal.ChronoUnit;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -24,6 +25,12 @@ class ServerDrillTest {
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
     private final Cluster cluster = new Cluster(LAB.lab());
+
+    /** Drills need a cluster version that a new lab reaches by itself only after some minutes. */
+    @BeforeAll
+    static void finishTheUpdate() {
+        new Cluster(LAB.lab()).finishUpdate();
+    }
 
     @AfterEach
     void removeVms() {
