@@ -71,7 +71,7 @@ class ServerDrillTest {
         assertThat(web.append("kept")).contains(1L);
         assertThat(shop.append("kept")).contains(1L);
 
-        try (var client = new SteadyClient(twin.address())) {
+        try (var client = Twin.establishedClient(twin.address())) {
             var begun = Api.call(witness(), "POST", DRILL, "");
             assertThat(begun.status()).as("%s", begun.body()).isEqualTo(202);
             assertThat(Api.call(witness(), "POST", DRILL, "").status()).isEqualTo(409);
@@ -86,7 +86,7 @@ class ServerDrillTest {
                         .isEqualTo(outcomes.get(vm.path("vm").asText()));
                 assertThat(vm.at("/measured/server").asText()).isEqualTo("bravo");
             }
-            assertThat(client.seen()).matches(SteadyClient.Seen::isFlawless);
+            assertThat(client.seenSoon()).matches(SteadyClient.Seen::isFlawless);
         }
         cluster.awaitAnswer(web);
         cluster.awaitAnswer(shop);

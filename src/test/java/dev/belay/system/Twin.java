@@ -27,7 +27,7 @@ final class Twin implements AutoCloseable {
         this.address = address;
         this.guest = new Guest(address, (int) Cluster.PATIENCE.toMillis());
         awaitLockstep();
-        this.client = new SteadyClient(address);
+        this.client = establishedClient(address);
     }
 
     static Twin raise(Lab lab) {
@@ -38,6 +38,13 @@ final class Twin implements AutoCloseable {
                                 .withDisk(TestVm.Disk.MIRRORED)
                                 .withAwait(Cluster.PATIENCE));
         return new Twin(new Cluster(lab), vm.address());
+    }
+
+    /** Until its first reply, a connection may hang at a failover: see docs/levels.md. */
+    static SteadyClient establishedClient(String address) {
+        var client = new SteadyClient(address);
+        assertFlawless(client.seenSoon());
+        return client;
     }
 
     String address() {
@@ -146,7 +153,7 @@ final class Twin implements AutoCloseable {
     /** After what ends every connection. */
     void connectAnew() {
         client.close();
-        client = new SteadyClient(address);
+        client = establishedClient(address);
     }
 
     /** The number of a line that is on its disk from now on. */

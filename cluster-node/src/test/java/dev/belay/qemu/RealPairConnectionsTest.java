@@ -5,12 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.model.KernelBoot;
 import dev.belay.model.VmSpec;
+import dev.belay.qemu.host.Tool;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.replica.ReplicaEvent;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.SocketException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -102,12 +104,48 @@ class RealPairConnectionsTest {
         for (var k = 0; k < 3; k++) {
             kept(Talk.to(lab.guestAddress(), 7, PATIENCE)).goesOn();
         }
-        get(primary.hypervisor().pairs().passCheckpoint(lab.right(epoch), lab.right(epoch + 1)));
+        passCheckpoint();
         killThePrimary();
         allGoOn();
         raise();
         killThePrimary();
         allGoOn();
+    }
+
+    /** Until the next checkpoint the secondary has wrong sequence numbers for it. */
+    @Test
+    void aConnectionWhoseHandshakeSpansACheckpointSurvivesAfterItsFirstReply() throws Exception {
+        lab.start(primary, epoch);
+        raise();
+        noMoreCheckpoints();
+        var talk = kept(connectAcrossACheckpoint());
+        talk.goesOn();
+        killThePrimary();
+        talk.goesOn();
+    }
+
+    /** The client's last packet of the handshake is dropped until a checkpoint has passed. */
+    private Talk connectAcrossACheckpoint() throws IOException {
+        var table = "inet " + lab.a.bridge;
+        nft(
+                "table %s { chain out { type filter hook output priority 0; ip daddr %s tcp flags == ack drop; }; }"
+                        .formatted(table, lab.guestAddress()));
+        try {
+            var talk = Talk.to(lab.guestAddress(), 7, PATIENCE);
+            passCheckpoint();
+            return talk;
+        } finally {
+            nft("delete table " + table);
+        }
+    }
+
+    private static void nft(String command) {
+        var result = Tool.run(Duration.ofMillis(PATIENCE), List.of("nft", command));
+        assertThat(result.status()).as(result.output()).isZero();
+    }
+
+    private void passCheckpoint() {
+        get(primary.hypervisor().pairs().passCheckpoint(lab.right(epoch), lab.right(epoch + 1)));
     }
 
     private static VmSpec plain(VmSpec spec) {
