@@ -14,6 +14,7 @@ tests_help() {
 usage: ./belay check [MAVEN-ARGUMENT…]          format, compile, and run the unit tests; needs neither QEMU nor root
        ./belay lint                             ShellCheck, ESLint and the JSDoc type check
        ./belay test [MAVEN-ARGUMENT…]           lint, the tests of check, and a smoke set on real guests
+       ./belay test smoke [MAVEN-ARGUMENT…]     only the smoke set
        ./belay test TOPIC… [MAVEN-ARGUMENT…]    all tests of these topics
        ./belay test --deep [TOPIC…] [--again]   all topics, or these, with longer random tests. Skips the topics that
                                                 have passed on the same files, unless you add --again
@@ -25,6 +26,7 @@ Topics, with their minutes on two cores, without the build:
 HELP
   awk '/^[a-z]/ { name = $1; minutes = $2; $1 = $2 = $3 = ""; sub(/^ +/, ""); printf "  %-10s %3s  %s\n", name, minutes, $0 }' \
     "$topics_file"
+  awk '/^[a-z]/ { sum += $2 } END { printf "  %-10s %3s  in all; --deep takes longer\n", "", sum }' "$topics_file"
   cat <<'HELP'
 
 One unit test, and one test of any topic:
@@ -94,7 +96,8 @@ prepare_labs() { # <further part>…
 }
 
 parts_of() { # <topic>…
-  awk -v wanted=" $* " '/^[a-z]/ && index(wanted, " " $1 " ") { gsub(/,/, "\n", $3); print $3 }' "$topics_file" | sort -u
+  awk -v wanted=" $* " '/^[a-z]/ && index(wanted, " " $1 " ") { gsub(/,/, "\n", $3); print $3 }
+    END { if (index(wanted, " smoke ")) print "browser" }' "$topics_file" | sort -u
 }
 
 prepare_topics() { # <topic>…
@@ -133,7 +136,7 @@ run_and_keep_logs() { # <name> <Maven's goals and arguments…>
 
 run_default() { # <Maven's arguments…>
   local status=0
-  prepare_labs browser
+  prepare_topics smoke
   run_lint
   { run_topic unit "$@" && run_topic smoke "$@"; } || status=$?
   echo "belay: ./belay test $([ "$status" = 0 ] && echo passed || echo failed) after $(duration "$SECONDS")"
@@ -210,7 +213,7 @@ run_test() {
       *)
         if [[ $previous =~ ^(-(pl|rf|P|D|T|s|l|f)|--(projects|resume-from|activate-profiles|define|threads|settings))$ ]]; then
           maven+=("$word")
-        elif topics | grep -qxF -- "$word"; then
+        elif [ "$word" = smoke ] || topics | grep -qxF -- "$word"; then
           chosen+=("$word")
         else
           tests_misused "there is no test topic '$word'. The topics are: $(topics | xargs)"

@@ -82,6 +82,13 @@ class TestCommandTest {
     }
 
     @Test
+    void theSmokeSetRunsAlone() throws IOException {
+        assertThat(test(0, "smoke"))
+                .containsSubsequence("guest browser\n", "-Dbelay.tags=smoke\n")
+                .doesNotContain("linted", "Error Prone");
+    }
+
+    @Test
     void aFailedDefaultRunFails() throws IOException {
         fail("smoke");
 

@@ -191,7 +191,7 @@ final class SessionResource {
                         throw new ProblemException(
                                 Code.UNAUTHORIZED,
                                 "Expected a name and its password, but one of them is wrong. Nothing was changed.",
-                                "Try again. An admin sees the names with: belay user list.");
+                                "Try again. If you have no password yet, choose \"This is my first time\" in the console. An admin sees the names with: belay user list.");
                     }
                     guesses.right(name, address);
                     return carry(name, address, logIn(name, kept.orElseThrow(), attempt, word));

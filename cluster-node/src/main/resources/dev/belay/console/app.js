@@ -109,6 +109,7 @@ let isFirstTime = false;
 
 function otherForm() {
   isFirstTime = !isFirstTime;
+  delete cluster.problem.refusal; // It was about the other form.
   draw();
 }
 

@@ -204,7 +204,10 @@ final class LabApi {
                         + " was refused ("
                         + answer.statusCode()
                         + "): "
-                        + problem(answer));
+                        + problem(answer)
+                        + (answer.statusCode() == 401
+                                ? " The lab's own commands cannot log in: use belay login and belay vm, or start a new lab."
+                                : ""));
     }
 
     /** What an RFC 9457 problem says, or the body as it is. */
