@@ -450,6 +450,10 @@
           <reuseForks>true</reuseForks>
           <!-- Most tests wait more than they compute, and what the optimizing compiler takes from them has elections time out. -->
           <argLine>-Xmx512m ${belay.test.jit} -XX:+UseSerialGC -XX:+PerfDisableSharedMem --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</argLine>
+          <environmentVariables>
+            <!-- The locale that the launcher gives Belay. In the C locale, Java accepts only ASCII file names. -->
+            <LC_ALL>C.UTF-8</LC_ALL>
+          </environmentVariables>
           <trimStackTrace>false</trimStackTrace>
           <properties>
             <configurationParameters>
