@@ -18,9 +18,8 @@ shell_scripts() {
   local file line
   files | while read -r file; do
     case ${file##*/} in
-      *.sh) echo "$file" ;;
-      *.*) ;;
-      *) if read -r line <"$file" && [[ $line =~ ^#!.*[/\ ](ba|da)?sh($|\ ) ]]; then echo "$file"; fi ;;
+      *.sh | *.bash) echo "$file" ;;
+      *) if LC_ALL=C read -r -n 200 line <"$file" && [[ $line =~ ^#!.*[/\ ](ba|da)?sh($|\ ) ]]; then echo "$file"; fi ;;
     esac
   done
 }
@@ -59,7 +58,7 @@ staging
 install_tools
 
 mapfile -t scripts < <(shell_scripts)
-mapfile -t javascript < <(files | grep -E '\.m?js$')
+mapfile -t javascript < <(files | grep -E '\.[cm]?js$')
 # Tests need no type annotations, and the linter's configuration imports what only the cache has.
 mapfile -t typed < <(printf '%s\n' "${javascript[@]}" | grep -vE '^$|(^|/)src/test/|eslint\.config\.js$')
 

@@ -66,6 +66,7 @@ with_analysis() { # <command…>
 }
 
 run_check() {
+  refuse_unknown_options "$@"
   find_build_tools
   if [ $# -gt 0 ]; then
     run_and_keep_logs check spotless:apply verify "$@"
@@ -77,13 +78,25 @@ run_check() {
   fi
 }
 
+# shellcheck disable=SC2120 # the launcher passes the user's arguments
 run_lint() {
+  [ $# = 0 ] || tests_misused "lint takes no arguments"
   "$root/deployment/lint/lint.sh"
 }
 
 tests_misused() { # <what is wrong>
   printf "belay: %s.\n       See './belay test --help'.\n" "$1" >&2
   exit 2
+}
+
+# Maven would refuse it too, but only after the logs of the last run have been deleted.
+refuse_unknown_options() { # <Maven's arguments…>
+  local word usage
+  for word in "$@"; do
+    if [[ $word = --?* ]] && usage=$("$root/mvnw" --help 2>/dev/null) && [[ $usage != *"${word%%=*}"* ]]; then
+      tests_misused "unknown option '$word'"
+    fi
+  done
 }
 
 need_root() {
@@ -172,9 +185,13 @@ fingerprint() {
     LC_ALL=C sort -z | xargs -0 sha256sum | sha256sum)
 }
 
+ran_no_tests() { # <topic>
+  grep -q 'Tests run: 0' "$results/$1/maven.log" && ! grep -q 'Tests run: [1-9]' "$results/$1/maven.log"
+}
+
 # Runs the topics in "chosen" one after the other, also after a failure, and ends with a table.
 run_topics() { # <Maven's arguments…>
-  local topic began result files passed table=() status=0
+  local topic began result files passed table=() status=0 empty=0
   trap 'exit 130' INT # Otherwise Ctrl-C would only fail one topic.
   prepare_topics "${chosen[@]}"
   mkdir -p "$results/passed"
@@ -186,19 +203,23 @@ run_topics() { # <Maven's arguments…>
     else
       echo "belay: topic $topic"
       began=$SECONDS
-      if run_topic "$topic" "$@"; then
-        [ -z "$deep" ] || echo "$files" >"$passed"
-        result="passed  $(duration $((SECONDS - began)))"
-      else
+      if ! run_topic "$topic" "$@"; then
         status=1
         rm -f "$passed"
         result="FAILED  $(duration $((SECONDS - began)))  see $results/$topic"
+      elif ran_no_tests "$topic"; then
+        empty=$((empty + 1))
+        result="no tests in the selected modules"
+      else
+        [ -z "$deep" ] || echo "$files" >"$passed"
+        result="passed  $(duration $((SECONDS - began)))"
       fi
     fi
     table+=("$topic" "$result")
   done
   echo
   printf '%-10s %s\n' "${table[@]}"
+  [ "$empty" -lt ${#chosen[@]} ] || status=1
   return "$status"
 }
 
@@ -222,6 +243,7 @@ run_test() {
     esac
     previous=$word
   done
+  refuse_unknown_options "${maven[@]}"
   [ -n "$deep" ] || [ -z "$again" ] || tests_misused "--again goes with --deep"
   if [ -n "$deep" ]; then
     maven+=(-Dbelay.deep=true)

@@ -29,6 +29,9 @@ class LintTest {
             textBlock =
                     """
                     new-script | #!/bin/sh\\nrm $1\\n                  | SC2086
+                    new.bash   | rm $1                               | SC2086
+                    new.hook   | #!/bin/sh\\nrm $1\\n                  | SC2086
+                    new.cjs    | console.log(1 == 2 + 3);            | eqeqeq
                     new.js     | export const same = 1 == 2 + 3;     | eqeqeq
                     new.js     | export const twice = (n) => 2 * n;  | TS7006
                     """)

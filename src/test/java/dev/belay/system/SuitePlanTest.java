@@ -30,6 +30,9 @@ class SuitePlanTest {
                     "(?ms)^ *(@(?:Tag|Test|ParameterizedTest)\\b.*?)^(?:class| +void) (\\w+)");
 
     private static final Pattern TAG = Pattern.compile("@Tag\\(\"(\\w+)\"\\)");
+    private static final Pattern TEST = Pattern.compile("@(Parameterized|Repeated)?Test\\b");
+    private static final Pattern SUPERCLASS =
+            Pattern.compile("(?m)^(?:abstract )?class \\w+ extends (\\w+)");
 
     /** What gives a test a lab, a QEMU or a browser. */
     private static final Pattern NEEDS_A_MACHINE =
@@ -94,6 +97,27 @@ class SuitePlanTest {
                 .as("what is tagged smoke has a line in src/test/smoke.txt")
                 .containsExactlyInAnyOrderElementsOf(
                         rows("smoke.txt").stream().map(row -> row[1]).toList());
+    }
+
+    @Test
+    void aWholeClassInTheSmokeSetHasOnlyThePlannedTests() throws IOException {
+        for (var row : rows("smoke.txt")) {
+            for (var source : SOURCES.entrySet()) {
+                if (source.getKey().endsWith(row[1] + ".java")
+                        && source.getValue().contains("@Tag(\"smoke\")")) {
+                    assertThat(row[2])
+                            .as("%s in src/test/smoke.txt: update its count and seconds", row[1])
+                            .startsWith(countTests(source.getKey()) + " test");
+                }
+            }
+        }
+    }
+
+    private static long countTests(Path file) throws IOException {
+        var source = Files.readString(file);
+        var parent = SUPERCLASS.matcher(source);
+        return TEST.matcher(source).results().count()
+                + (parent.find() ? countTests(file.resolveSibling(parent.group(1) + ".java")) : 0);
     }
 
     @Test

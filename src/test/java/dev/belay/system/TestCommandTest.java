@@ -44,7 +44,9 @@ class TestCommandTest {
                 "mvnw",
                 """
                 #!/bin/sh
+                [ "$1" != --help ] || exec echo " -o,--offline   Work offline"
                 echo "maven: $*"
+                case $* in *"tags=lockstep -pl deployment") echo "Tests run: 0" ;; esac
                 case $* in *-Dtest=SavingTest*) echo "Tests run: 1" ;; esac
                 case $* in *test-compile) exec test ! -e target/test-results/analysis.fails ;; esac
                 mkdir -p "$BELAY_LAB_LOGS" && touch "$BELAY_LAB_LOGS/node.log"
@@ -135,6 +137,24 @@ class TestCommandTest {
         assertThat(test(2, "lockstep", "backups"))
                 .contains("no test topic 'backups'", "unit lockstep backup")
                 .doesNotContain("maven:");
+    }
+
+    @Test
+    void aMistypedOptionKeepsTheLogsOfTheLastFailure() throws IOException {
+        fail("lockstep");
+        test(1, "lockstep", "--offline");
+
+        assertThat(test(2, "lockstep", "--depe")).contains("unknown option '--depe'");
+        assertThat(root.resolve("target/test-results/lockstep/maven.log"))
+                .content()
+                .contains("--offline");
+    }
+
+    @Test
+    void aTopicThatRanNoTestHasNotPassed() throws IOException {
+        assertThat(test(1, "lockstep", "-pl", "deployment")).contains("lockstep   no tests");
+        assertThat(test(0, "lockstep", "backup", "-pl", "deployment"))
+                .contains("lockstep   no tests", "backup     passed");
     }
 
     @Test
