@@ -30,7 +30,6 @@ class BackupTest {
     @Test
     void whatWasAcknowledgedBeforeIsInTheBackupAndNothingIsLeftOfAnOldOne(@TempDir Path folder)
             throws Exception {
-        new Cluster(LAB.lab()).finishUpdate();
         try (var twin = Twin.raise(LAB.lab());
                 var writer = new Chatter(twin.address(), 8)) {
             var server = twin.secondary();

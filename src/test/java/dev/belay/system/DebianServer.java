@@ -22,7 +22,6 @@ record DebianServer(Lab lab, String name, String address) {
 
     /** Returns when it answers. */
     static DebianServer create(Lab lab, String name, String firmware) throws IOException {
-        new Cluster(lab).finishUpdate();
         return create(
                 lab,
                 name,

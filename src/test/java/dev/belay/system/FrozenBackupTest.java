@@ -31,7 +31,6 @@ class FrozenBackupTest {
 
     @Test
     void nothingInItHasToBeMendedAndTheGuestWritesOn(@TempDir Path folder) throws Exception {
-        new Cluster(LAB.lab()).finishUpdate();
         var guest = DebianGuest.create(LAB.lab(), VM, System.err::println);
 
         var lines = save(folder);

@@ -29,7 +29,6 @@ class ImagesTest {
 
     @Test
     void aVmBootsTheSameImageOnEachServer(@TempDir Path folder) throws IOException {
-        new Cluster(LAB.lab()).finishUpdate();
         add("boot", disk(folder));
         add("notes", medium(folder));
         await().atMost(Cluster.PATIENCE)

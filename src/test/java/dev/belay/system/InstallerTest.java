@@ -36,7 +36,6 @@ class InstallerTest {
 
     @Test
     void itAsksForTheLanguageAndAKeyLeadsToTheNextQuestion() throws Exception {
-        new Cluster(LAB.lab()).finishUpdate();
         var created =
                 Api.call(
                         LAB.lab(),

@@ -29,7 +29,6 @@ class RealClockTest {
     @Test
     void itIsRightAfterAMoveAndInLockstepAndAnAgentThatIsGoneIsToldOf() throws IOException {
         var cluster = new Cluster(LAB.lab());
-        cluster.finishUpdate();
         var guest = DebianGuest.create(LAB.lab(), VM, System.err::println);
         await().atMost(A_LARGE_DISK)
                 .ignoreExceptions()

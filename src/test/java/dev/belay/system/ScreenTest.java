@@ -45,7 +45,6 @@ class ScreenTest {
     @Test
     void aKeyChangesThePictureThroughAnyNodeAndAfterAFailover(@TempDir Path folder)
             throws Exception {
-        new Cluster(LAB.lab()).finishUpdate();
         var created =
                 Api.call(
                         LAB.lab(),

@@ -12,7 +12,6 @@ import java.time.ZoneOffset;
 import java.time.temporal.ChronoUnit;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -25,12 +24,6 @@ class ServerDrillTest {
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
     private final Cluster cluster = new Cluster(LAB.lab());
-
-    /** Drills need a cluster version that a new lab reaches by itself only after some minutes. */
-    @BeforeAll
-    static void finishTheUpdate() {
-        new Cluster(LAB.lab()).finishUpdate();
-    }
 
     @AfterEach
     void removeVms() {
@@ -102,11 +95,7 @@ class ServerDrillTest {
         var time = Instant.now().plusSeconds(70).truncatedTo(ChronoUnit.MINUTES);
         var plan = "{\"at\": \"%s\"}".formatted(time.atZone(ZoneOffset.UTC).toLocalTime());
         try {
-            // A cluster that has just come up gets its version a moment later.
-            await().atMost(Cluster.PATIENCE)
-                    .until(
-                            () -> Api.call(witness(), "POST", "/api/v1/drills", plan).status(),
-                            status -> status == 200);
+            assertThat(Api.call(witness(), "POST", "/api/v1/drills", plan).status()).isEqualTo(200);
 
             var held =
                     await().atMost(Cluster.PATIENCE)

@@ -34,7 +34,6 @@ class UefiTest {
 
     @Test
     void itsShellReadsEachMediumAndGoesOnAfterAFailover(@TempDir Path folder) throws Exception {
-        new Cluster(LAB.lab()).finishUpdate();
         var created =
                 call(
                         "POST",

@@ -40,8 +40,6 @@ final class TunnelCost {
             var cost = new TunnelCost(stage, time, progress);
             var readable = cost.part("readable", runs);
             progress.say("encrypting");
-            // A new cluster is sure of its version after some minutes only.
-            stage.lab().post("/api/v1/cluster/version/finish");
             stage.lab().post(ENCRYPTION);
             PairStage.await(
                     "all nodes to speak encrypted",

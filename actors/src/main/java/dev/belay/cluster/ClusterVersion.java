@@ -1,9 +1,9 @@
 package dev.belay.cluster;
 
 /**
- * The number that the journal holds for what its nodes say to each other and store. It rises by one
- * when all nodes understand more, and never falls. Each build works beside the release before it,
- * so that nodes can be updated one after the other, and opens the data of all earlier versions.
+ * The number that the journal holds for what its nodes say to each other and store. It rises when
+ * all nodes understand more, and never falls. Each build works beside the release before it, so
+ * that nodes can be updated one after the other, and opens the data of all earlier versions.
  */
 public final class ClusterVersion {
     /** The version of all clusters that never stored one. */

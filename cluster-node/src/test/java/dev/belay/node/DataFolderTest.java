@@ -32,7 +32,8 @@ class DataFolderTest {
     void ofAClusterWithANewerVersionIsStillTheNodesOwn() throws IOException {
         DataFolder.needs(dir, "alpha", 2, "0.3");
 
-        assertThat(Files.readString(dir.resolve("node-name"))).isNotEqualTo("alpha");
+        assertThat(dir.resolve("node-name"))
+                .hasContent("alpha (in a cluster that needs Belay 0.3)");
         assertThatCode(() -> DataFolder.take(dir, "alpha")).doesNotThrowAnyException();
     }
 

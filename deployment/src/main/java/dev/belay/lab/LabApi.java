@@ -68,6 +68,16 @@ final class LabApi {
         }
     }
 
+    /** Whether the cluster version has yet to rise. False for a node that requires a token. */
+    static boolean isVersionPending(URI api) {
+        try {
+            var answer = send(QUICK, request(QUICK, api, "/api/v1/cluster/version").GET().build());
+            return answer.statusCode() == 503 || body(answer).hasNonNull("next");
+        } catch (IOException _) {
+            return true;
+        }
+    }
+
     /** Whether somebody takes connections there, asked in the cheapest way. */
     static boolean isListening(URI api) {
         try (var socket = new Socket()) {

@@ -85,6 +85,8 @@ final class LabLife {
             new LabLook(lab).awaitReady(options.patience());
             if (options.joining()) {
                 plan.stream().skip(1).forEach(new LabGrowth(lab)::join);
+            } else if (earlier.isEmpty()) {
+                new LabLook(lab).awaitNewestVersion(options.patience());
             }
         } catch (RuntimeException e) {
             life.giveUp(options.keepFailed(), e);

@@ -141,6 +141,25 @@ final class LabLook {
     }
 
     /**
+     * Waits until a new cluster has raised its version, which takes seconds. A VM created earlier
+     * would get no screen, and would delay accounts, backups and drills by ten minutes.
+     */
+    void awaitNewestVersion(Duration timeout) {
+        long began = System.nanoTime();
+        for (var node : lab.state().nodes()) {
+            while (LabApi.isVersionPending(node.api())) {
+                if (System.nanoTime() - began > timeout.toNanos()) {
+                    throw notReady(
+                            "did not reach the newest cluster version within %d s"
+                                    .formatted(timeout.toSeconds()),
+                            List.of(look(node, Map.of())));
+                }
+                Shell.pause(LOOK_MILLIS);
+            }
+        }
+    }
+
+    /**
      * Waits before the next look at all nodes, which takes from them what they need to start.
      * Meanwhile only one of them is asked.
      */

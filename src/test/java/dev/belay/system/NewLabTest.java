@@ -1,0 +1,25 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.cluster.ClusterVersion;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** The features of a lab do not depend on how soon its first VM is created. */
+@Tag("tools")
+class NewLabTest {
+    @RegisterExtension static final LabExtension LAB = new LabExtension("fresh");
+
+    @Test
+    void everyNodeHasTheNewestClusterVersionAsSoonAsTheLabIsUp() {
+        assertThat(LAB.lab().apis())
+                .extracting(api ->
+                        Api.call(api, "GET", "/api/v1/cluster/version", "")
+                                .body()
+                                .path("version")
+                                .asInt())
+                .containsOnly(ClusterVersion.NEWEST);
+    }
+}
