@@ -42,8 +42,8 @@ class BackupTest {
                         .isBetween(before, twin.append());
             }
             assertThat(backups(folder))
-                    .as("both are needed by the VMs made from them")
-                    .isEqualTo(2);
+                    .as("a restored VM that has run needs its backup no longer")
+                    .isEqualTo(1);
             for (var vm : List.of("again1", "again2")) {
                 Api.call(LAB.lab(), "DELETE", "/api/v1/vms/" + vm + "?force=true", "");
                 await().atMost(Cluster.PATIENCE)

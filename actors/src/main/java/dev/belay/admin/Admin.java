@@ -25,6 +25,7 @@ import dev.belay.decision.overview.Drill;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.BackupOptions;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
@@ -234,7 +235,8 @@ public interface Admin {
      * guest shares its disk with nobody. The stream tells how far it is; who stops reading breaks
      * it off.
      */
-    CompletionStage<Outcome<GuestStreams>> backUp(VmState.Present vm, BackupOrder order);
+    CompletionStage<Outcome<GuestStreams>> backUp(
+            VmState.Present vm, BackupOrder order, BackupOptions options);
 
     /**
      * Plans backups that Belay makes by itself, or tells of one.

@@ -84,6 +84,7 @@ public final class ClusterModel implements AutoCloseable {
 
     private final Map<ServerName, ServerState> servers = new ConcurrentHashMap<>();
     private final Map<String, Long> newest = new ConcurrentHashMap<>();
+    private final BackupHistory backupHistory = new BackupHistory();
     private final Semaphore news = new Semaphore(1);
     private final Thread follower;
 
@@ -184,6 +185,7 @@ public final class ClusterModel implements AutoCloseable {
     private void fold(JournalFeed.Entry entry) {
         var id = entry.persistenceId().substring(entry.persistenceId().indexOf('|') + 1);
         try {
+            backupHistory.apply(entry);
             switch (entry.event()) {
                 case VmEvent event -> {
                     var name = new VmName(id);
@@ -386,6 +388,10 @@ public final class ClusterModel implements AutoCloseable {
     /** Which backups Belay makes by itself, and how the last ones went. */
     public BackupPlans backups() {
         return backups;
+    }
+
+    public BackupHistory backupHistory() {
+        return backupHistory;
     }
 
     /** The cluster's state, with the times of a disarming as this node's clock reads them. */

@@ -1,7 +1,9 @@
 package dev.belay.decision;
 
+import dev.belay.model.DiskKind;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -95,6 +97,23 @@ public record Past(
         var all = new ArrayList<>(heirTo);
         all.add(new Span(before, newest));
         return all;
+    }
+
+    /**
+     * Returns the VM without the images it no longer needs: those of mirrored disks that have data
+     * and a known size.
+     */
+    public VmSpec withoutSpentImages(VmSpec spec) {
+        return spec.withDisks(
+                spec.disks().stream()
+                        .map(disk ->
+                                ran
+                                                && !fresh.contains(disk.name())
+                                                && disk.kind() == DiskKind.MIRRORED
+                                                && (disk.sizeMiB() > 0 || disk.isFlash())
+                                        ? disk.withoutPath()
+                                        : disk)
+                        .toList());
     }
 
     /** What a server need not know is left out. */

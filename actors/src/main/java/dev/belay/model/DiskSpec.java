@@ -73,4 +73,8 @@ public record DiskSpec(
     public DiskSpec withSizeMiB(int size) {
         return new DiskSpec(name, kind, path, format, size, readOnly, bus);
     }
+
+    public DiskSpec withoutPath() {
+        return new DiskSpec(name, kind, Optional.empty(), "raw", sizeMiB, readOnly, bus);
+    }
 }

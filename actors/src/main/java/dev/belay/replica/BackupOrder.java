@@ -11,8 +11,8 @@ import java.util.Set;
  * @param folder does not exist yet, and does when the backup is whole; the folder around it is the
  *     user's, on the server that makes the backup
  * @param specification of a VM that begins with these disks, for whoever restores it
- * @param keep how many backups of this VM may stay there; older ones go when this one is whole. 0:
- *     all stay
+ * @param keep how many backups of its series may stay there; older ones go when this one is whole.
+ *     0: all stay
  * @param needed folders with images of VMs that exist: they stay whatever {@code keep} says
  */
 public record BackupOrder(String folder, String specification, int keep, Set<String> needed) {
@@ -26,7 +26,7 @@ public record BackupOrder(String folder, String specification, int keep, Set<Str
                 .filter(disk -> disk.writesToPath() && disk.kind() != DiskKind.MIRRORED)
                 .findFirst()
                 .map(disk ->
-                        "The disk '%s' is a file of yours, of which Belay can take no moment. Save it where it lies, while the VM is stopped."
+                        "Belay backs up mirrored disks only, and '%s' is a shared or local one. Stop the VM and copy that file yourself."
                                 .formatted(disk.name()))
                 .or(() ->
                         spec.isMirrored()

@@ -2,7 +2,6 @@ package dev.belay.replica;
 
 import dev.belay.cluster.QemuBuilds;
 import dev.belay.decision.Qemu;
-import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import java.time.Duration;
@@ -56,10 +55,10 @@ public interface ServerLook {
     CompletionStage<GuestLine> open(VmName vm, GuestDoor door);
 
     /**
-     * Begins to save the mirrored disks of a replica that runs here, as they are now. The line
-     * tells how far it is. Fails with a sentence for people.
+     * Begins to save the mirrored disks of a VM on this server, as they are now. The line tells how
+     * far it is. Fails with a sentence for people.
      */
-    CompletionStage<GuestLine> backUp(RunRight replica, BackupOrder order);
+    CompletionStage<GuestLine> backUp(BackupJob job);
 
     /** What lockstep costs the VMs that run here first, as last measured; quick, any thread. */
     List<LockstepFigures> lockstep();

@@ -5,6 +5,7 @@ import dev.belay.model.ClusterImage;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.replica.BackupJob;
 import dev.belay.replica.BackupOrder;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
@@ -142,12 +143,24 @@ public final class ServerDesk {
         }
     }
 
-    /** Begins a backup of the disks of a replica that is here. */
+    /** Starts a backup before cluster version 3. */
     public record BackUp(RunRight replica, BackupOrder order, ActorRef<GuestOpened> replyTo)
             implements ServerNode.Question {
         @Override
         public void answer(Facts facts) {
-            opened(facts.look().backUp(replica, order), replyTo, facts);
+            new StartBackup(
+                            new BackupJob(order, new BackupJob.InUse(replica), Optional.empty()),
+                            replyTo)
+                    .answer(facts);
+        }
+    }
+
+    /** Starts a backup of disks on this server. */
+    public record StartBackup(BackupJob job, ActorRef<GuestOpened> replyTo)
+            implements ServerNode.Question {
+        @Override
+        public void answer(Facts facts) {
+            opened(facts.look().backUp(job), replyTo, facts);
         }
     }
 

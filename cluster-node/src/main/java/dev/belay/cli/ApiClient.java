@@ -360,7 +360,8 @@ final class ApiClient implements AutoCloseable {
                 detail.isEmpty()
                         ? "The node answered with status " + answer.status() + "."
                         : detail,
-                answer.body().path("hint").asText());
+                answer.body().path("hint").asText(),
+                answer.body());
     }
 
     private static String reason(IOException e) {

@@ -4,9 +4,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.ZoneId;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicInteger;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -18,19 +20,46 @@ import picocli.CommandLine.Spec;
 /** {@code belay vm backup}. */
 @Command(
         name = "backup",
+        customSynopsis = {
+            "belay vm backup <name> --to <folder> [options]",
+            "       belay vm backup verify <folder>"
+        },
         description = {
-            "Save the mirrored disks of a VM that runs, all as they are now; or let Belay do that each day",
-            "It goes on meanwhile. Ctrl-C breaks the backup off, and nothing of it is left."
+            "Back up the mirrored disks of a running or stopped VM, now or every day; or verify backups",
+            "A running VM keeps running. Ctrl-C cancels the backup and leaves nothing behind.",
+            "'verify' compares one backup, or all in a directory, with their checksums, and needs no cluster. Exit code 0: intact; 1: damaged; 3: no checksums."
         },
         mixinStandardHelpOptions = true)
 final class VmBackupCommand implements Callable<Integer> {
+    private static final int NO_CHECKSUMS = 3;
+
     @ParentCommand
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private VmCommand vm;
 
-    @Parameters(paramLabel = "<name>", description = "The VM's name")
+    @Parameters(index = "0", paramLabel = "<name>", description = "The VM's name")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private String name;
+
+    // Not a subcommand, because a VM may be named "verify".
+    @Parameters(
+            index = "1",
+            arity = "0..1",
+            paramLabel = "<folder>",
+            description = "After 'verify': a backup, or a directory of backups")
+    private Optional<Path> toVerify = Optional.empty();
+
+    @Option(
+            names = "--series",
+            paramLabel = "<name>",
+            description =
+                    "--keep counts each series separately, so give each script its own. Default: manual")
+    private Optional<String> series = Optional.empty();
+
+    @Option(
+            names = "--accept-mount",
+            description = "Accept that the directory is on other storage than at the last backup")
+    private boolean acceptMount;
 
     @Option(
             names = "--to",
@@ -43,7 +72,7 @@ final class VmBackupCommand implements Callable<Integer> {
             names = "--keep",
             paramLabel = "<number>",
             description =
-                    "So many backups of the VM stay in that folder; older ones are removed once this one is whole. Default: all stay")
+                    "Keep this many backups of the series; older ones are removed once this one is complete. Default: keep all")
     private Optional<Integer> keep = Optional.empty();
 
     @Option(
@@ -70,6 +99,9 @@ final class VmBackupCommand implements Callable<Integer> {
         fault().ifPresent(fault -> {
             throw new ParameterException(spec.commandLine(), fault);
         });
+        if (toVerify.isPresent()) {
+            return verify(toVerify.get());
+        }
         return switch (every) {
             case "day" -> vm.target.run(this::plan);
             case "never" -> vm.target.run(this::end);
@@ -77,7 +109,28 @@ final class VmBackupCommand implements Callable<Integer> {
         };
     }
 
+    private int verify(Path folder) {
+        var code = new AtomicInteger(Target.FAILED);
+        vm.target.run(session ->
+                code.set(
+                        switch (new BackupCheck(session.err()).report(folder, session)) {
+                            case INTACT -> 0;
+                            case UNVERIFIABLE -> NO_CHECKSUMS;
+                            case DAMAGED -> Target.FAILED;
+                        }));
+        return code.get();
+    }
+
     private Optional<String> fault() {
+        boolean verifies = name.equals("verify") && to.isEmpty() && every.isEmpty();
+        if (verifies || toVerify.isPresent()) {
+            return Optional.of("Expected either '<name> --to <folder>' or 'verify <folder>'")
+                    .filter(_ -> !verifies || toVerify.isEmpty());
+        }
+        if (!every.isEmpty() && (series.isPresent() || acceptMount)) {
+            return Optional.of(
+                    "Expected no --series or --accept-mount with --every: they are for a single backup");
+        }
         if (every.equals("never")) {
             return Optional.of("Expected no --to, --keep or --at with --every never")
                     .filter(_ -> !to.isEmpty() || keep.isPresent() || at.isPresent());
@@ -108,7 +161,7 @@ final class VmBackupCommand implements Callable<Integer> {
     }
 
     private String inWords(JsonNode plan) {
-        return "Belay saves %s in %s each day at %s (%s)%s. See how it goes: belay vm backups"
+        return "Belay saves %s in %s each day at %s (%s)%s. %s. See how it goes: belay vm backups"
                 .formatted(
                         name,
                         to,
@@ -116,7 +169,9 @@ final class VmBackupCommand implements Callable<Integer> {
                         plan.path("zone").asText(),
                         plan.hasNonNull("saved") || plan.hasNonNull("failed")
                                 ? ""
-                                : ", and for the first time now");
+                                : ", and for the first time now",
+                        keep.map("It keeps the newest %d of these backups"::formatted)
+                                .orElse("It keeps all of them, because --keep was not given"));
     }
 
     private void end(Session session) throws InterruptedException {
@@ -140,7 +195,11 @@ final class VmBackupCommand implements Callable<Integer> {
                             .formatted(
                                     VmCommand.path(name),
                                     VmCommand.encoded(to),
-                                    keep.map(number -> "&keep=" + number).orElse(""));
+                                    keep.map(number -> "&keep=" + number).orElse("")
+                                            + series.map(text ->
+                                                            "&series=" + VmCommand.encoded(text))
+                                                    .orElse("")
+                                            + (acceptMount ? "&acceptMount=true" : ""));
             try (var lines =
                     new BufferedReader(
                             new InputStreamReader(
@@ -168,7 +227,7 @@ final class VmBackupCommand implements Callable<Integer> {
         if (line.has("warning")) {
             session.err()
                     .println(
-                            "Of the backup of %s: %s"
+                            "WARNING: Backup of %s: %s"
                                     .formatted(name, line.path("warning").asText()));
         }
         if (!done) {
@@ -188,6 +247,9 @@ final class VmBackupCommand implements Callable<Integer> {
                                             name,
                                             line.path("folder").asText(),
                                             line.path("server").asText()));
+            line.path("removed")
+                    .forEach(old ->
+                            session.out().println("Removed the older backup " + old.asText()));
         }
         return done;
     }

@@ -60,7 +60,7 @@ final class VmBackupsCommand implements Callable<Integer> {
                 Duration.between(
                         Instant.parse(plan.at("/saved/began").asText()),
                         Instant.parse(plan.at("/saved/ended").asText()));
-        return "whole after %d s. %s"
+        return "complete after %d s. %s"
                 .formatted(took.toSeconds(), plan.at("/saved/remark").asText());
     }
 

@@ -47,7 +47,7 @@ final class VmCommand {
     private static final String DRIVE = "The drive's name, as 'cdroms' in the VM's file has it";
 
     /** The states in which the guest runs, whether or not a second server has the VM yet. */
-    private static final Set<String> RUNS = Set.of("Running", "Raising", "Lockstep", "GoingSolo");
+    static final Set<String> RUNS = Set.of("Running", "Raising", "Lockstep", "GoingSolo");
 
     private static final Set<String> STOPPED = Set.of("Stopped");
 

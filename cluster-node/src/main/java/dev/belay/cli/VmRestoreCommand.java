@@ -2,14 +2,15 @@ package dev.belay.cli;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.backup.BackupDirectory;
 import dev.belay.cli.ApiClient.Answer;
-import dev.belay.cli.ApiClient.Content;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
@@ -18,8 +19,8 @@ import picocli.CommandLine.ParentCommand;
 @Command(
         name = "restore",
         description = {
-            "Create a VM whose disks begin as a backup has them",
-            "A VM that exists is never written over: delete it first, or restore under another name."
+            "Verify a backup and create a VM from it",
+            "If the VM still exists, use --replace to put it back, or --as for a second VM."
         },
         mixinStandardHelpOptions = true)
 final class VmRestoreCommand implements Callable<Integer> {
@@ -29,54 +30,161 @@ final class VmRestoreCommand implements Callable<Integer> {
 
     @Parameters(
             paramLabel = "<folder>",
-            description =
-                    "What 'belay vm backup' made; it must be there on the VM's servers, and here")
+            description = "The backup; it must have this path here and on the VM's servers")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Path folder;
 
     @Option(
             names = "--as",
             paramLabel = "<name>",
-            description = "The new VM's name; default: the old one")
+            description =
+                    "The new VM's name; it also gets new MAC addresses. Default: the old name")
     private Optional<String> as = Optional.empty();
 
     @Option(
+            names = "--keep-macs",
+            description =
+                    "With --as: keep the MAC addresses, for a guest whose network is bound to them")
+    private boolean keepMacs;
+
+    @Option(
+            names = "--replace",
+            description =
+                    "Power off and replace the VM of that name. Its disks are kept: belay vm disks")
+    private boolean replace;
+
+    @Option(
+            names = {"-f", "--file"},
+            paramLabel = "<file>",
+            description =
+                    "Use this edited copy of the backup's vm.json, for example with another bridge")
+    private Optional<Path> file = Optional.empty();
+
+    @Option(
             names = "--no-start",
-            description = "Leave it stopped: started, it has the old VM's address in its guest")
+            description =
+                    "Leave it stopped: the guest may have the same IP address as the original")
     private boolean noStart;
+
+    @Mixin private final VmCommand.Waiting waiting = new VmCommand.Waiting();
 
     @Override
     public Integer call() {
-        return vm.target.run(session -> {
-            var answer = create(session, specification());
-            VmCommand.warn(session, answer.body());
-            VmCommand.tell(session, answer);
-        });
+        return vm.target.run(this::restore);
     }
 
-    private Answer create(Session session, ObjectNode spec)
-            throws IOException, InterruptedException {
-        var body = new Content("application/json", ApiClient.MAPPER.writeValueAsBytes(spec));
+    private void restore(Session session) throws InterruptedException {
+        var backup = BackupCheck.open(folder);
+        if (!backup.isBackup()) {
+            throw new CliException(
+                    "There is no backup in %s: it has no vm.json.".formatted(folder),
+                    "Name the directory of one backup, like /backup/web-20261223-031500.");
+        }
+        // Before the verification, which may take long.
+        var name =
+                as.or(() -> file.map(edited -> read(edited).path("name").asText()))
+                        .orElseGet(backup::vm);
+        var existing =
+                name.isBlank()
+                        ? Optional.<Answer>empty()
+                        : session.client().find(VmCommand.path(name));
+        if (existing.isPresent() && !replace) {
+            throw nameTaken(name);
+        }
+        verify(session, backup);
+        var spec = specification(backup);
+        var path = "/vms?start=" + !noStart;
+        Answer answer;
+        if (existing.isPresent()) {
+            create(session, "/vms?dryRun=true", spec);
+            answer = new VmReplacement(session, name).with(() -> create(session, path, spec));
+        } else {
+            answer = create(session, path, spec);
+        }
+        VmCommand.warn(session, answer.body());
+        if (noStart) {
+            session.err()
+                    .println(
+                            "Keep the backup until %s has started once: its disks are copied then."
+                                    .formatted(name));
+        }
+        VmCommand.tell(
+                session, noStart ? answer : waiting.until(VmCommand.RUNS, session, name, answer));
+    }
+
+    private static void verify(Session session, BackupDirectory backup) {
+        var check = new BackupCheck(session.err());
+        var found = check.verify(backup);
+        switch (found.result()) {
+            case INTACT -> {}
+            case UNVERIFIABLE ->
+                    session.err()
+                            .println(
+                                    "WARNING: This backup has no checksums, so damage cannot be detected. Belay 0.2.0 wrote none.");
+            case DAMAGED ->
+                    throw new CliException(
+                            "The backup is damaged: %s. Nothing was changed."
+                                    .formatted(String.join("; ", found.problems())),
+                            check.lastGood(backup));
+        }
+    }
+
+    private Answer create(Session session, String path, ObjectNode spec)
+            throws InterruptedException {
         try {
-            return session.client().post(noStart ? "/vms?start=false" : "/vms", body);
+            return session.client().post(path, ArmCommands.json(spec));
         } catch (CliException e) {
-            var why = String.valueOf(e.getMessage());
-            // An installer that is long gone must not stand between a person and their data.
-            if ((why.contains("cdroms[") || why.contains("medium of the drive")) && eject(spec)) {
-                var answer = create(session, spec);
-                session.err().println("WARNING: Its CD drives are empty now. " + why);
+            if (e.code().equals("name-taken")) {
+                throw nameTaken(spec.path("name").asText());
+            }
+            if (!Set.of("invalid-spec", "no-server-fits").contains(e.code())) {
+                throw e;
+            }
+            // An installer ISO that is long gone must not prevent a restore.
+            if (eject(spec)) {
+                var answer = create(session, path, spec);
+                session.err()
+                        .println(
+                                "WARNING: Its CD drives are empty now. "
+                                        + String.valueOf(e.getMessage())
+                                                .replace(" Nothing was changed.", ""));
                 return answer;
             }
-            // Belay itself wrote that file, and each version reads what older ones wrote.
-            if (why.contains("unknown field") || why.contains("expected one of")) {
-                throw new CliException(
-                        "The backup has what this cluster does not know, as one of a newer Belay may: "
-                                + why,
-                        "Update Belay. Or take that out of %s, if the VM can do without it."
-                                .formatted(file()));
-            }
-            throw e;
+            throw explained(e, spec);
         }
+    }
+
+    private CliException explained(CliException refusal, ObjectNode spec) {
+        var original = folder.resolve(BackupDirectory.SPECIFICATION);
+        var edit = "copy %s, edit the copy, and restore with -f <copy>.".formatted(original);
+        for (int k = 0; k < spec.path("disks").size(); k++) {
+            var disk = spec.path("disks").path(k);
+            if (refusal.fields().contains("disks[%d].image".formatted(k))
+                    && disk.path("path").isTextual()) {
+                var image = disk.path("path").asText();
+                return new CliException(
+                        "The disk '%s' is not in the backup: it starts from the image '%s', which this cluster does not have. Nothing was changed."
+                                .formatted(disk.path("name").asText(), image),
+                        "Add the image: belay image add <file> --as %s. Or %s"
+                                .formatted(image, edit));
+            }
+        }
+        if (as.isPresent() && refusal.fields().contains("name")) {
+            return new CliException(
+                    String.valueOf(refusal.getMessage()), "Choose another name with --as.");
+        }
+        return new CliException(
+                "This cluster cannot create the VM described in %s: %s"
+                        .formatted(file.orElse(original), refusal.getMessage()),
+                refusal.code().equals("no-server-fits")
+                        ? "Provide what is missing on a server. Or " + edit
+                        : "Update Belay if a newer Belay made the backup. Otherwise " + edit);
+    }
+
+    private static CliException nameTaken(String name) {
+        return new CliException(
+                "The VM '%s' exists. Nothing was changed.".formatted(name),
+                "Add --replace to put it back to this backup, or --as <name> to restore a second VM.");
     }
 
     /** Returns whether any drive had a medium. */
@@ -91,51 +199,41 @@ final class VmRestoreCommand implements Callable<Integer> {
         return hadOne;
     }
 
-    private Path file() {
-        return folder.resolve("vm.json");
-    }
-
-    private ObjectNode read() throws IOException {
-        if (!Files.isReadable(file())) {
-            throw new CliException(
-                    "There is no backup in %s: %s cannot be read.".formatted(folder, file()),
-                    "Name a folder that belay vm backup made, on a machine that has it.");
-        }
+    private static ObjectNode read(Path edited) {
+        var hint = "Name an edited copy of the backup's vm.json.";
         try {
-            if (ApiClient.MAPPER.readTree(file().toFile()) instanceof ObjectNode spec) {
+            if (ApiClient.MAPPER.readTree(edited.toFile()) instanceof ObjectNode spec) {
                 return spec;
             }
-            throw damaged();
-        } catch (JsonProcessingException _) {
-            throw damaged();
+            throw new CliException(edited + " is not a JSON object.", hint);
+        } catch (JsonProcessingException e) {
+            throw new CliException(
+                    "%s is not valid JSON: %s".formatted(edited, e.getOriginalMessage()), hint);
+        } catch (IOException e) {
+            throw new CliException("Cannot read " + e.getMessage(), hint);
         }
     }
 
-    private CliException damaged() {
-        return new CliException(
-                "The backup is damaged: %s is no whole specification of a VM.".formatted(file()),
-                "Take another backup. Or create a VM whose disks have the files in that folder as their images.");
-    }
-
-    private ObjectNode specification() throws IOException {
-        var spec = read();
-        var here = folder.toAbsolutePath().normalize();
-        for (var disk : spec.path("disks")) {
-            // The folder may have been moved, or be mounted elsewhere.
-            if (disk.path("image").isTextual()) {
-                var image = Path.of(disk.path("image").asText()).getFileName();
-                ((ObjectNode) disk).put("image", here.resolve(image).toString());
-            }
-        }
-        as.ifPresent(name -> {
-            if (spec.path("cloudInit") instanceof ObjectNode wish && !wish.hasNonNull("instance")) {
-                // It would begin anew on disks that are full of data.
-                wish.put("instance", spec.path("name").asText());
-            }
-            spec.put("name", name);
-            // The old VM may still be there, with its addresses.
-            spec.path("nics").forEach(nic -> ((ObjectNode) nic).remove("mac"));
-        });
+    private ObjectNode specification(BackupDirectory backup) {
+        // The backup may have been moved, or be mounted elsewhere.
+        var spec =
+                backup.withImages(
+                        file.map(VmRestoreCommand::read).or(backup::specification).orElseThrow(),
+                        backup.path());
+        as.filter(name -> !name.equals(spec.path("name").asText()))
+                .ifPresent(name -> {
+                    if (spec.path("cloudInit") instanceof ObjectNode cloudInit
+                            && !cloudInit.hasNonNull("instance")) {
+                        // Otherwise cloud-init would set up a guest again that is full of data.
+                        cloudInit.put("instance", spec.path("name").asText());
+                    }
+                    spec.put("name", name);
+                    for (var nic : spec.path("nics")) {
+                        if (!keepMacs && nic instanceof ObjectNode fields) {
+                            fields.remove("mac");
+                        }
+                    }
+                });
         return spec;
     }
 }

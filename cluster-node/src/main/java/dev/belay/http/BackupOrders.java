@@ -30,11 +30,13 @@ public final class BackupOrders {
         return new BackupOrder(folder, specification(spec, folder), keep, needed(admin));
     }
 
-    /** A VM that was restored reads its disks' sizes from its images whenever it gets a copy. */
+    /**
+     * Returns the directories with files that a VM needs, such as a restored one that has not
+     * started yet.
+     */
     private static Set<String> needed(Admin admin) {
         return admin.vms().stream()
-                .flatMap(vm -> vm.vm().spec().disks().stream())
-                .flatMap(disk -> disk.path().stream())
+                .flatMap(vm -> vm.vm().past().withoutSpentImages(vm.vm().spec()).files())
                 .map(path -> String.valueOf(Path.of(path).getParent()))
                 .collect(Collectors.toSet());
     }

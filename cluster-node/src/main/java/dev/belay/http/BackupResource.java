@@ -3,6 +3,7 @@ package dev.belay.http;
 import dev.belay.admin.Admin;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.http.Problem.Code;
+import dev.belay.model.BackupOptions;
 import dev.belay.model.VmName;
 import java.time.Clock;
 import java.time.Duration;
@@ -45,17 +46,18 @@ final class BackupResource {
     }
 
     CompletionStage<HttpResponse> begin(String name, HttpRequest request) {
-        var query = Query.of(request, "to", "keep");
+        var query = Query.of(request, "to", "keep", "series", "acceptMount");
         mustBeForAllVms(Caller.of(request));
         int keep = (int) query.number("keep", 1, MOST_KEPT).orElse(0);
         var to =
                 query.text("to")
-                        .filter(folder -> folder.startsWith("/"))
+                        .filter(folder -> folder.matches("/\\P{Cntrl}{0,1000}"))
                         .orElseThrow(() ->
                                 new ProblemException(
                                         Code.INVALID_PARAMETER,
                                         "Expected parameter 'to' to be the absolute path of a folder on the VM's servers.",
                                         "Write ?to=/backup, for example."));
+        var options = new BackupOptions(series(query), query.flag("acceptMount", false));
         var vm = VmResource.name(name);
         return vms.apply(vm)
                 .thenCompose(there ->
@@ -67,7 +69,8 @@ final class BackupResource {
                                                 there.vm().spec(),
                                                 to,
                                                 keep,
-                                                clock.instant()))))
+                                                clock.instant()),
+                                        options)))
                 .thenApply(begun ->
                         Carrier.done(
                                 begun,
@@ -76,10 +79,22 @@ final class BackupResource {
                                                 Code.CONFLICT,
                                                 Carrier.sentence(refused.message())
                                                         + " Nothing was saved.",
-                                                "Do what the detail says, and try again.")))
+                                                "Then repeat the backup.")))
                 .thenApply(news ->
                         HttpResponse.create()
                                 .withEntity(HttpEntities.createChunked(LINES, news.listening())));
+    }
+
+    private static String series(Query query) {
+        var series = query.text("series").orElse(BackupOptions.MANUAL.series());
+        if (!series.matches("[a-z0-9-]{1,40}") || series.equals(BackupOptions.DAILY.series())) {
+            throw new ProblemException(
+                    Code.INVALID_PARAMETER,
+                    "Expected a series of 1 to 40 characters a-z, 0-9 or '-', but got '%s'. The name 'daily' is reserved for scheduled backups."
+                            .formatted(Query.shown(series)),
+                    "Use a name like 'weekly'.");
+        }
+        return series;
     }
 
     static void mustBeForAllVms(Caller caller) {

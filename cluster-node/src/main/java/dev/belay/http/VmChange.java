@@ -3,6 +3,7 @@ package dev.belay.http;
 import dev.belay.admin.Admin;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.http.Problem.Code;
 import dev.belay.model.CdromSpec;
@@ -12,6 +13,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.replica.Fitness;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -80,7 +82,7 @@ record VmChange(Admin admin, VmCreation creation) {
 
     CompletionStage<HttpResponse> of(Present vm, VmSpec wish) {
         var now = vm.vm().spec();
-        return examined(now, wish)
+        return examined(vm.vm(), wish)
                 .thenCompose(make -> withMedia(vm, make))
                 .thenCompose(make ->
                         creation.requests()
@@ -146,7 +148,8 @@ record VmChange(Admin admin, VmCreation creation) {
      * Examines the new specification, unless only such things change as no server has to be able to
      * do. So a VM that nobody could create any more can still change those.
      */
-    private CompletionStage<VmCreation.Make> examined(VmSpec now, VmSpec wish) {
+    private CompletionStage<VmCreation.Make> examined(Vm vm, VmSpec wish) {
+        var now = vm.spec();
         boolean asBefore =
                 emptied(now, wish)
                         .equals(
@@ -155,8 +158,28 @@ record VmChange(Admin admin, VmCreation creation) {
                                         .withShutdown(now.shutdown()));
         return asBefore
                 ? CompletableFuture.completedFuture(new VmCreation.Make(wish, List.of()))
-                : creation.examine(wish, List.of())
+                : creation.examine(wish, withoutSpentImages(vm, wish), List.of())
                         .thenCompose(
                                 make -> creation.keepingSizes(make.spec()).thenApply(_ -> make));
+    }
+
+    /**
+     * Leaves out the images that the VM has and no longer needs, so that it can be changed when
+     * they are gone.
+     */
+    private static VmSpec withoutSpentImages(Vm vm, VmSpec wish) {
+        var spent = new ArrayList<>(vm.spec().disks());
+        spent.removeAll(vm.past().withoutSpentImages(vm.spec()).disks());
+        return wish.withDisks(
+                wish.disks().stream()
+                        .map(disk ->
+                                spent.stream()
+                                                .anyMatch(old ->
+                                                        disk.sizeMiB() >= old.sizeMiB()
+                                                                && old.withSizeMiB(disk.sizeMiB())
+                                                                        .equals(disk))
+                                        ? disk.withoutPath()
+                                        : disk)
+                        .toList());
     }
 }

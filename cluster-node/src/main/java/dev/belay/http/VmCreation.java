@@ -60,7 +60,7 @@ record VmCreation(
     record Keep(Present vm) implements Plan {}
 
     CompletionStage<HttpResponse> create(HttpRequest request) {
-        var query = Query.of(request, "start", "ifMissing", OldDisks.DISKS, OldDisks.OF);
+        var query = Query.of(request, "start", "ifMissing", "dryRun", OldDisks.DISKS, OldDisks.OF);
         var disks = OldDisks.of(query);
         boolean start = query.flag("start", true);
         boolean ifMissing = query.flag("ifMissing", false);
@@ -70,6 +70,16 @@ record VmCreation(
         specs.all().forEach(spec -> SpecLimits.check(caller, spec, Optional.empty(), theirs));
         disks.from().ifPresent(caller::mustBeFor);
         refuseTooMany(specs.all());
+        if (query.flag("dryRun", false)) {
+            return all(
+                            specs.all(),
+                            spec ->
+                                    naming(
+                                            spec,
+                                            specs,
+                                            () -> examine(withUsualHardware(spec), specs.all())))
+                    .thenApply(_ -> HttpResponse.create().withStatus(204));
+        }
         var plans =
                 all(
                         specs.all(),
@@ -194,6 +204,15 @@ record VmCreation(
 
     /** Throws what speaks against the VM, and settles what its specification leaves open. */
     CompletionStage<Make> examine(VmSpec spec, List<VmSpec> together) {
+        return examine(spec, spec, together);
+    }
+
+    /**
+     * Examines a VM of which servers need only a part.
+     *
+     * @param needed the same VM without the images that it no longer reads
+     */
+    CompletionStage<Make> examine(VmSpec spec, VmSpec needed, List<VmSpec> together) {
         servers.refuseUnknownNames(spec);
         refuseIfItNeverCould(spec);
         var faults =
@@ -207,7 +226,7 @@ record VmCreation(
         if (!faults.isEmpty()) {
             throw RequestBody.invalid(Code.INVALID_SPEC, faults);
         }
-        return answered(admin.check(spec))
+        return answered(admin.check(needed))
                 .thenApply(answers -> {
                     servers.refuseIfNoneFits(spec, answers);
                     return new Make(

@@ -9,12 +9,15 @@ import dev.belay.server.GuestStreams;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.LinkedHashSet;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.stream.javadsl.Framing;
 import org.apache.pekko.stream.javadsl.Sink;
@@ -37,7 +40,7 @@ final class BackupWatch {
     private final Instant began;
     private final BooleanSupplier isWanted;
 
-    private String warning = "";
+    private final Set<String> remarks = new LinkedHashSet<>();
     private int percent = -1;
     private Instant advanced;
 
@@ -111,7 +114,16 @@ final class BackupWatch {
         if (line.has("error")) {
             return failed(line.path("error").asText());
         }
-        warning = line.path("warning").asText(warning);
+        if (line.has("warning")) {
+            remarks.add(line.path("warning").asText());
+        }
+        if (!line.path("removed").isEmpty()) {
+            remarks.add(
+                    line.path("removed")
+                            .valueStream()
+                            .map(JsonNode::asText)
+                            .collect(Collectors.joining(", ", "removed ", "")));
+        }
         if (line.path("percent").asInt(-1) > percent) {
             percent = line.path("percent").asInt();
             advanced = clock.instant();
@@ -122,7 +134,7 @@ final class BackupWatch {
                         "On %s%s"
                                 .formatted(
                                         line.path("server").asText(),
-                                        warning.isEmpty() ? "" : ": " + warning))
+                                        remarks.isEmpty() ? "" : ": " + String.join("; ", remarks)))
                 : Optional.empty();
     }
 

@@ -47,6 +47,7 @@ import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.VmHistory;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
+import dev.belay.model.BackupOptions;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.RunRight;
@@ -755,50 +756,24 @@ final class ClusterAdmin implements Admin {
     }
 
     @Override
-    public CompletionStage<Outcome<GuestStreams>> backUp(VmState.Present vm, BackupOrder order) {
-        var refusal = versions.refusal(GUEST_LINES_SINCE);
-        var copies = WholeCopies.of(vm);
-        return refusal.isPresent() || copies.isEmpty()
-                ? CompletableFuture.completedFuture(
-                        new Outcome.Refused<>(
-                                Reason.CONFLICT, refusal.orElseGet(() -> WholeCopies.why(vm))))
-                : new QuietMoment(this::open, system).around(vm, () -> backUp(copies, order));
-    }
-
-    private CompletionStage<Outcome<GuestStreams>> backUp(
-            List<RunRight> copies, BackupOrder order) {
-        var tried = backUp(copies.getFirst(), order);
-        for (var copy : copies.subList(1, copies.size())) {
-            tried =
-                    tried.thenCompose(before ->
-                            before instanceof Outcome.Done
-                                    ? CompletableFuture.completedFuture(before)
-                                    : backUp(copy, order));
-        }
-        return tried;
-    }
-
-    private CompletionStage<Outcome<GuestStreams>> backUp(RunRight copy, BackupOrder order) {
-        return directory
-                .node(copy.server())
-                .map(node ->
-                        ask(
-                                        node,
-                                        (ActorRef<ServerDesk.GuestOpened> replyTo) ->
-                                                new ServerDesk.BackUp(copy, order, replyTo),
-                                        OPEN_TIMEOUT)
-                                .thenApply(this::opened)
-                                .exceptionally(_ ->
-                                        new Outcome.Refused<>(
-                                                Reason.CONFLICT, "it does not answer")))
-                .orElseGet(() ->
-                        CompletableFuture.completedFuture(
-                                new Outcome.Refused<>(Reason.CONFLICT, "it is not known here")))
-                .thenApply(opened ->
-                        opened instanceof Outcome.Refused<GuestStreams>(var reason, var why)
-                                ? new Outcome.Refused<>(
-                                        reason, "On %s: %s".formatted(copy.server(), why))
-                                : opened);
+    public CompletionStage<Outcome<GuestStreams>> backUp(
+            VmState.Present vm, BackupOrder order, BackupOptions options) {
+        BackupStarter.Sender servers =
+                (server, request) ->
+                        directory
+                                .node(server)
+                                .filter(this::isReachable)
+                                .map(node ->
+                                        this.<ServerDesk.GuestOpened>ask(
+                                                        node, request::apply, OPEN_TIMEOUT)
+                                                .thenApply(this::opened))
+                                .orElseGet(() ->
+                                        CompletableFuture.completedFuture(
+                                                new Outcome.Refused<>(
+                                                        Reason.CONFLICT,
+                                                        "the server is unreachable; bring it back")));
+        return new BackupStarter(this, model.backupHistory(), versions::refusal, servers, system)
+                .start(vm, order, options);
     }
 
     @Override

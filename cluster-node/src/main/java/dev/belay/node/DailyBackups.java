@@ -5,6 +5,7 @@ import dev.belay.decision.cluster.BackupPlan;
 import dev.belay.decision.cluster.BackupPlanInput.TellBackup;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.http.BackupOrders;
+import dev.belay.model.BackupOptions;
 import dev.belay.model.VmName;
 import java.time.Clock;
 import java.util.Optional;
@@ -87,7 +88,7 @@ final class DailyBackups implements AutoCloseable {
                 BackupOrders.of(admin, vm.get().vm().spec(), daily.folder(), daily.keep(), began);
         LOG.info("the daily backup of {} goes to {}", plan.vm(), order.folder());
         return new BackupWatch(system, clock, began, () -> isWanted(plan))
-                .follow(admin.backUp(vm.get(), order))
+                .follow(admin.backUp(vm.get(), order, BackupOptions.DAILY))
                 .map(tried -> new TellBackup(plan.vm(), plan.since(), tried));
     }
 

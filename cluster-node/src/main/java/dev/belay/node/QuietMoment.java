@@ -89,12 +89,17 @@ record QuietMoment(
         return begins.thenApply(begun -> warned(begun, why));
     }
 
-    /** The backup tells it first of all. */
     private static Outcome<GuestStreams> warned(Outcome<GuestStreams> begun, String why) {
+        return withWarning(
+                begun, "its file systems were not frozen, so it is as after a power cut: " + why);
+    }
+
+    /** Puts a warning before the backup's other lines. */
+    static Outcome<GuestStreams> withWarning(Outcome<GuestStreams> begun, String warning) {
         if (!(begun instanceof Outcome.Done<GuestStreams>(var news))) {
             return begun;
         }
-        var warning = "its file systems were not frozen, so it is as after a power cut: " + why;
+
         var line = ByteString.fromArray(StepNews.line(Map.of("done", false, "warning", warning)));
         return new Outcome.Done<>(
                 new GuestStreams(Source.single(line).concat(news.fromGuest()), news.toGuest()));

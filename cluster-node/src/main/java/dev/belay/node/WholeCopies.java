@@ -2,22 +2,31 @@ package dev.belay.node;
 
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.RunRight;
+import dev.belay.replica.BackupJob;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Where the disks of a VM that runs are whole. A copy that is being filled is none. */
+/** Finds the complete, current copies of a VM's disks. A copy that is being filled is not one. */
 final class WholeCopies {
     private WholeCopies() {}
 
-    /** The one first that no guest uses. */
-    static List<RunRight> of(VmState.Present vm) {
+    /** Lists the copy that no guest uses first. */
+    static List<BackupJob.Disks> of(VmState.Present vm) {
         return switch (vm) {
             case VmState.Running s ->
-                    Stream.concat(s.vm().mirror().stream(), Stream.of(s.right())).toList();
-            case VmState.Lockstep s -> List.of(s.secondary(), s.primary());
-            case VmState.Copying s -> s.vm().mirror().stream().toList();
-            case VmState.Stopped _,
-                    VmState.Waiting _,
+                    inUse(
+                            Stream.concat(
+                                    s.vm().mirror().stream(),
+                                    Stream.of(s.right()).filter(_ -> s.vm().lender().isEmpty())));
+            case VmState.Lockstep s -> inUse(Stream.of(s.secondary(), s.primary()));
+            case VmState.Copying s -> inUse(s.vm().mirror().stream());
+            case VmState.Stopped s ->
+                    s.vm().legs().stream()
+                            .<BackupJob.Disks>map(server ->
+                                    new BackupJob.Offline(
+                                            server, s.vm().spec(), s.vm().past().told()))
+                            .toList();
+            case VmState.Waiting _,
                     VmState.Placing _,
                     VmState.Starting _,
                     VmState.Pairing _,
@@ -29,18 +38,24 @@ final class WholeCopies {
         };
     }
 
-    /** Why there is none. */
+    private static List<BackupJob.Disks> inUse(Stream<RunRight> replicas) {
+        return replicas.<BackupJob.Disks>map(BackupJob.InUse::new).toList();
+    }
+
+    /** Explains why there is none. */
     static String why(VmState.Present vm) {
         var name = vm.vm().spec().name();
         return switch (vm) {
             case VmState.Copying _ ->
-                    "VM '%s' is getting its second copy; save it when that is done".formatted(name);
-            case VmState.Starting _, VmState.Pairing _, VmState.GoingSolo _ ->
-                    "VM '%s' is just on its way to another state; try again in a moment"
+                    "VM '%s' is getting its second copy; wait until that is done".formatted(name);
+            case VmState.Stopped _ ->
+                    "VM '%s' has never run, so its disks do not exist yet; start it once"
+                            .formatted(name);
+            case VmState.Waiting _, VmState.BackingOff _ ->
+                    "VM '%1$s' is waiting to start. Stop it first: belay vm stop %1$s --wait"
                             .formatted(name);
             default ->
-                    "VM '%s' does not run, and only the disks of a running one can be saved"
-                            .formatted(name);
+                    "VM '%s' is starting, stopping or failing over; wait a moment".formatted(name);
         };
     }
 }

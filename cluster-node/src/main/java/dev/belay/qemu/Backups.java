@@ -1,15 +1,22 @@
 package dev.belay.qemu;
 
 import dev.belay.model.RunRight;
+import dev.belay.model.VmName;
 import dev.belay.qemu.backup.Backup;
+import dev.belay.qemu.backup.BackupSource;
+import dev.belay.qemu.backup.OfflineSource;
+import dev.belay.qemu.backup.SnapshotSource;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.replica.BackupJob;
 import dev.belay.replica.BackupOrder;
 import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicReference;
 
 /** Begins backups: one of a VM at a time, as two would need the same names. */
 record Backups(SharedParts shared, Pairs pairs) {
@@ -22,46 +29,83 @@ record Backups(SharedParts shared, Pairs pairs) {
     /**
      * Runs on a thread of its own: all virtual ones together stand still with a few dead targets.
      */
-    CompletionStage<GuestLine> begin(RunRight right, BackupOrder order) {
+    CompletionStage<GuestLine> begin(BackupJob job) {
         var begun = new CompletableFuture<GuestLine>();
         Thread.ofPlatform()
                 .daemon()
-                .name("back up " + right.vm())
+                .name("back up " + job.disks().vm())
                 .start(() -> {
                     try {
-                        begun.complete(beginHere(right, order));
-                    } catch (IOException | RuntimeException e) {
+                        begun.complete(beginHere(job));
+                    } catch (RuntimeException e) {
                         begun.completeExceptionally(e);
                     }
                 });
         return begun;
     }
 
-    private GuestLine beginHere(RunRight right, BackupOrder order) throws IOException {
+    private GuestLine beginHere(BackupJob job) {
+        var vm = job.disks().vm();
         if (shared.saved().size() >= MOST) {
             throw new HypervisorException(
-                    "%d backups are on their way there already; try again when one is done"
-                            .formatted(MOST),
+                    "%d backups are in progress there; try again when one is done".formatted(MOST),
                     true);
         }
+        if (!shared.saved().add(vm)) {
+            throw new HypervisorException(
+                    "a backup of '%s' is already in progress; wait for it".formatted(vm), false);
+        }
+        Runnable release = () -> shared.saved().remove(vm);
+        return Backup.begin(
+                shared.settings(),
+                job,
+                () ->
+                        switch (job.disks()) {
+                            case BackupJob.InUse(var right) -> snapshot(right, release);
+                            case BackupJob.Offline disks -> offline(disks, release);
+                        },
+                release);
+    }
+
+    private BackupSource snapshot(RunRight right, Runnable release) {
         var replica =
                 shared.replicas()
                         .find(right)
                         .filter(Replica::isRunning)
-                        .orElseThrow(() ->
-                                new HypervisorException(
-                                        "it has these disks of '%s' no more".formatted(right.vm()),
-                                        true));
-        if (!shared.saved().add(right.vm())) {
-            throw new HypervisorException(
-                    "a backup of '%s' is on its way already".formatted(right.vm()), false);
-        }
-        return Backup.begin(
-                shared.settings(),
-                replica,
-                order,
-                moment -> inTurn(right, moment),
-                () -> shared.saved().remove(right.vm()));
+                        .orElseThrow(() -> changing(right.vm()));
+        BackupOrder.refusal(replica.manifest().spec())
+                .ifPresent(why -> {
+                    throw new HypervisorException(why, false);
+                });
+        return new SnapshotSource(
+                shared.settings(), replica, action -> inTurn(right, action), release);
+    }
+
+    private BackupSource offline(BackupJob.Offline disks, Runnable release) throws IOException {
+        var source = new AtomicReference<BackupSource>();
+        var _ =
+                shared.work()
+                        .aloneWithin(
+                                TURN,
+                                disks.vm(),
+                                () -> {
+                                    if (shared.replicas().all().stream()
+                                            .noneMatch(replica ->
+                                                    replica.right().vm().equals(disks.vm())
+                                                            && replica.isThere())) {
+                                        source.set(
+                                                new OfflineSource(
+                                                        shared.legs()
+                                                                .atRest(disks.spec(), disks.past()),
+                                                        release));
+                                    }
+                                });
+        return Optional.ofNullable(source.get()).orElseThrow(() -> changing(disks.vm()));
+    }
+
+    private static HypervisorException changing(VmName vm) {
+        return new HypervisorException(
+                "'%s' is starting or stopping; try again in a moment".formatted(vm), true);
     }
 
     /**
@@ -69,7 +113,7 @@ record Backups(SharedParts shared, Pairs pairs) {
      * be about to write its newest bytes back, without waiting for a turn: what is taken then may
      * be half of both.
      */
-    private void inTurn(RunRight right, Backup.Moment moment) throws IOException {
+    private void inTurn(RunRight right, Runnable moment) throws IOException {
         boolean taken =
                 shared.work()
                         .aloneWithin(
@@ -77,7 +121,7 @@ record Backups(SharedParts shared, Pairs pairs) {
                                 right.vm(),
                                 () -> {
                                     refuseIfItTakesOver(right);
-                                    moment.take();
+                                    moment.run();
                                     refuseIfItTakesOver(right);
                                 });
         if (!taken) {

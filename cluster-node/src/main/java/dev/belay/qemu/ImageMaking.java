@@ -163,10 +163,14 @@ final class ImageMaking implements GuestLine {
                         written.bytes(),
                         Math.toIntExact(Math.ceilDiv(source.size(), QemuImg.MIB)));
         refuseUnwanted();
+        // The same image may be here already, and in use.
+        boolean isNew = !Files.exists(images.paths().file(image));
         images.finish(part, image);
         var refusal = admission.admit(image);
         if (refusal.isPresent()) {
-            images.drop(image);
+            if (isNew) {
+                images.drop(image);
+            }
             throw new HypervisorException(refusal.get(), false);
         }
         news.tell(Map.of("done", true, "server", settings.serverName(), "name", name));

@@ -64,7 +64,15 @@ final class QemuPairWork implements PairWork {
                 attempt -> {
                     if (purpose != PairPurpose.MIRROR
                             && shared.replicas().find(secondary).isEmpty()) {
-                        shared.specCheck().refuseUnfit(spec);
+                        shared.specCheck()
+                                .refuseUnfit(
+                                        shared.legs()
+                                                .withoutSpentImages(
+                                                        shared.images()
+                                                                .paths()
+                                                                .in(
+                                                                        past.withoutSpentImages(
+                                                                                spec))));
                         refuseUnproven(spec, purpose);
                     }
                     // A mirror is a storage daemon alone: it has no network cards.
@@ -119,7 +127,7 @@ final class QemuPairWork implements PairWork {
         if (purpose == PairPurpose.MIGRATION) {
             // Its media may have changed since the mirror was made.
             var spec = replica.manifest().spec().withCdroms(now.cdroms());
-            shared.specCheck().refuseUnfit(spec);
+            shared.specCheck().refuseUnfit(shared.legs().withoutSpentImages(spec));
             replica.record(replica.manifest().withSpec(spec));
             mirror.waitsAt(
                     starts.startOf(replica, attempt, shared.qemus().like(primary))

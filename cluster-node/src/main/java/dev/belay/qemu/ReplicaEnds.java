@@ -149,8 +149,8 @@ final class ReplicaEnds {
     private void removeOverlays() throws IOException {
         var folder = DiskFiles.overlays(shared.settings().disksDir());
         if (Files.isDirectory(folder)) {
-            try (var overlays = Files.list(folder)) {
-                for (var overlay : overlays.toList()) {
+            try (var overlays = Files.newDirectoryStream(folder, "*-*.e[0-9]*.qcow2")) {
+                for (var overlay : overlays) {
                     Files.delete(overlay);
                 }
             }

@@ -25,6 +25,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,6 +37,7 @@ import org.slf4j.LoggerFactory;
 final class ServerImages implements ImageStore {
     private static final Logger log = LoggerFactory.getLogger(ServerImages.class);
     private static final String UNFINISHED = ".unfinished";
+    private static final String DAMAGED = ".damaged";
 
     /** Somebody may just be making a VM of an image that somebody else has removed. */
     private static final Duration KEPT = Duration.ofMinutes(1);
@@ -216,6 +218,7 @@ final class ServerImages implements ImageStore {
         unneeded.remove(paths.file(image));
         Files.move(part, paths.file(image), StandardCopyOption.ATOMIC_MOVE);
         DurableFile.force(paths.root());
+        Files.deleteIfExists(Path.of(paths.file(image) + DAMAGED));
         lacking.put(image.reference(), "");
     }
 
@@ -264,8 +267,13 @@ final class ServerImages implements ImageStore {
         }
         long bytes = Files.size(file);
         if (bytes != image.bytes()) {
-            log.warn("{} has {} bytes and not {}: it is fetched anew", file, bytes, image.bytes());
-            Files.deleteIfExists(file);
+            // Set aside, because no other server may have a better copy.
+            var aside = Files.move(file, Path.of(file + DAMAGED), StandardCopyOption.ATOMIC_MOVE);
+            log.warn(
+                    "{} has {} bytes instead of {}: fetching the image again",
+                    aside,
+                    bytes,
+                    image.bytes());
         }
         return bytes == image.bytes();
     }
@@ -297,7 +305,7 @@ final class ServerImages implements ImageStore {
     private void removeOthers(Set<String> images, Supplier<Set<String>> named) throws IOException {
         for (var file : files()) {
             var name = file.getFileName().toString();
-            if (name.endsWith(UNFINISHED)) {
+            if (name.matches("[0-9a-f-]{36}" + Pattern.quote(UNFINISHED))) {
                 if (!begun.contains(file)) {
                     Files.deleteIfExists(file);
                 }

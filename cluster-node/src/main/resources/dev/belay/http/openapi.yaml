@@ -44,6 +44,7 @@ paths:
         - {name: disks, in: query, description: 'kept: go on with the mirrored disks of the last VM of that name; e7: of the one whose newest epoch that was', schema: {type: string, default: new}}
         - {name: of, in: query, description: 'go on with the mirrored disks of a deleted VM of this other name', schema: {$ref: '#/components/schemas/VmName'}}
         - {name: ifMissing, in: query, description: 'true: one that is there as described is left as it is, and is no problem', schema: {type: boolean, default: false}}
+        - {name: dryRun, in: query, description: 'true: only check the specification and that a server can run it, as if the name were free', schema: {type: boolean, default: false}}
       requestBody:
         required: true
         content:
@@ -52,6 +53,7 @@ paths:
       responses:
         '200': {description: 'With ifMissing: it was there already', content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '201': {description: 'Created; the header Location has its path. For a list, or several YAML documents, a list without that header', content: {application/json: {schema: {$ref: '#/components/schemas/CreatedVms'}}}}
+        '204': {description: 'With dryRun: the check passed'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '409': {$ref: '#/components/responses/Conflict'}
@@ -303,12 +305,15 @@ paths:
       x-role: operator
       summary: Save its mirrored disks as they are now
       description: >-
-        While it runs, at any level; from its second copy if it has one. The answer is a line of JSON for each step:
+        Running or stopped, at any level; from its second copy if it has one. The answer is a line of JSON for each step:
         'percent', and at last 'done' with 'server' and 'folder', or 'error'. Whoever closes the connection before breaks
-        the backup off, and nothing is left of it. The folder has an image of each disk, and vm.json, which creates such a VM.
+        the backup off, and nothing is left of it. The folder has an image of each disk, vm.json, which creates such a VM,
+        and backup.json with its origin and checksums.
       parameters:
         - {name: to, in: query, required: true, description: 'a folder that is there on the VM''s servers; the backup is a new folder in it', schema: {type: string}}
-        - {name: keep, in: query, description: 'so many backups of the VM stay there, and older ones are removed; left out: all stay', schema: {type: integer, format: int32, minimum: 1, maximum: 10000}}
+        - {name: keep, in: query, description: 'how many backups of this cluster, VM and series to keep; left out: all', schema: {type: integer, format: int32, minimum: 1, maximum: 10000}}
+        - {name: series, in: query, description: 'keep counts each series separately; daily is reserved', schema: {type: string, default: manual, pattern: '^[a-z0-9-]{1,40}$'}}
+        - {name: acceptMount, in: query, description: 'true: accept that the directory is on other storage than at the last backup', schema: {type: boolean, default: false}}
       responses:
         '200': {description: 'It has begun; this is one line', content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/BackupStep'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -1299,6 +1304,9 @@ components:
         error: {type: string, description: 'why there is no backup; nothing of it is left'}
         server: {type: string, description: the one that has the folder}
         folder: {type: string}
+        mountPoint: {type: string, description: where the file system that holds the backup is mounted}
+        fileSystem: {type: string, description: its type and source}
+        removed: {type: array, items: {type: string}, description: names of the older backups that were removed}
     CloudInitWish:
       type: object
       description: 'What the program cloud-init does at the guest''s first start; 16 KiB at most'

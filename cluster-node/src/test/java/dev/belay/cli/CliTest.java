@@ -3,6 +3,7 @@ package dev.belay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.backup.TestBackups;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.Outlook;
 import dev.belay.decision.vm.state.VmState;
@@ -200,6 +201,43 @@ class CliTest {
 
         assertThat(belay("vm restore " + folder)).isZero();
         assertThat(err()).contains("WARNING: Its CD drives are empty now", "drivers");
+    }
+
+    @Test
+    void aDamagedBackupReplacesNothingAndTheLastGoodOneIsNamed() throws IOException {
+        var backups = new TestBackups(folder);
+        for (var name : List.of("old", "good", "bad")) {
+            backups.save(name, TestBackups.history("a", "1", "daily"), 0);
+        }
+        backups.save("foreign", TestBackups.history("b", "2", "daily"), 0);
+        Files.write(folder.resolve("bad/root.qcow2"), new byte[512]);
+        belay("vm create -f " + spec);
+
+        assertThat(belay("vm restore %s/bad --replace".formatted(folder))).isEqualTo(1);
+        assertThat(err()).contains("root.qcow2 does not match", folder + "/good");
+        assertThat(belay("vm restore %s/good".formatted(folder))).isEqualTo(1);
+        assertThat(err()).contains("exists", "--replace");
+        assertThat(belay("vm backup verify " + folder)).isEqualTo(1);
+        assertThat(out()).contains("bad: damaged", "good: intact");
+        assertThat(belay("vm backup verify %s/good".formatted(folder))).isZero();
+        Files.delete(folder.resolve("old/backup.json"));
+        assertThat(belay("vm backup verify %s/old".formatted(folder))).isEqualTo(3);
+        assertThat(belay("vm restore %s/good --replace --json".formatted(folder))).isZero();
+        assertThat(out()).contains("/good/root.qcow2");
+    }
+
+    @Test
+    void aBackupThatCannotBeRestoredHereReplacesNothing() throws IOException {
+        Files.writeString(
+                folder.resolve("vm.json"),
+                """
+                {"name": "web", "memoryMiB": 64, "disks": [{"name": "os", "kind": "EPHEMERAL", "path": "debian"}]}
+                """);
+        belay("vm create -f " + spec);
+
+        assertThat(belay("vm restore --replace " + folder)).isEqualTo(1);
+        assertThat(err()).contains("--as debian", "vm.json");
+        assertThat(belay("vm show web")).isZero();
     }
 
     @Test

@@ -61,6 +61,7 @@ import dev.belay.decision.vm.life.VmLife;
 import dev.belay.decision.vm.state.VmHistory;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.BackupOptions;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.ImageNames;
 import dev.belay.model.Incarnation;
@@ -594,7 +595,8 @@ public final class FakeAdmin implements Admin {
     }
 
     @Override
-    public CompletionStage<Outcome<GuestStreams>> backUp(VmState.Present vm, BackupOrder order) {
+    public CompletionStage<Outcome<GuestStreams>> backUp(
+            VmState.Present vm, BackupOrder order, BackupOptions options) {
         backup = Optional.of(order);
         return open(vm, GuestDoor.PICTURE);
     }

@@ -3,6 +3,7 @@ package dev.belay.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.CopyStage;
+import dev.belay.decision.Past;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.Desired;
@@ -12,6 +13,8 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.replica.BackupJob;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class WholeCopiesTest {
@@ -27,8 +30,9 @@ class WholeCopiesTest {
     @Test
     void theCopyThatNoClientUsesComesFirst() {
         assertThat(WholeCopies.of(new VmState.Lockstep(VM, FIRST, SECOND)))
-                .containsExactly(SECOND, FIRST);
-        assertThat(WholeCopies.of(new VmState.Running(VM, FIRST))).containsExactly(FIRST);
+                .containsExactly(new BackupJob.InUse(SECOND), new BackupJob.InUse(FIRST));
+        assertThat(WholeCopies.of(new VmState.Running(VM, FIRST)))
+                .containsExactly(new BackupJob.InUse(FIRST));
     }
 
     /** Saved from there, a backup would be half of what it should be. */
@@ -38,5 +42,20 @@ class WholeCopiesTest {
 
         assertThat(WholeCopies.of(copying)).isEmpty();
         assertThat(WholeCopies.why(copying)).contains("getting its second copy");
+    }
+
+    @Test
+    void aStoppedVmIsReadOnlyWhereItsNewestDataIs() {
+        var vm = VM.withCopies(new Vm.Copies(Set.of(SECOND.server()), Past.RAN));
+        assertThat(WholeCopies.of(new VmState.Stopped(vm)))
+                .containsExactly(new BackupJob.Offline(SECOND.server(), VM.spec(), Past.RAN));
+        assertThat(WholeCopies.of(new VmState.Stopped(VM))).isEmpty();
+    }
+
+    @Test
+    void aCopyOnAFailedDiskIsNoFallback() {
+        var vm = VM.withCopies(new Vm.Copies(Set.of(SECOND.server()), Past.RAN)).mirroredBy(SECOND);
+        assertThat(WholeCopies.of(new VmState.Running(vm, FIRST)))
+                .containsExactly(new BackupJob.InUse(SECOND));
     }
 }

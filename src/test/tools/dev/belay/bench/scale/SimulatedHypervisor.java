@@ -10,7 +10,7 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
-import dev.belay.replica.BackupOrder;
+import dev.belay.replica.BackupJob;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.Fitness;
@@ -111,7 +111,7 @@ final class SimulatedHypervisor implements Replicas, ServerLook {
     }
 
     @Override
-    public CompletionStage<GuestLine> backUp(RunRight replica, BackupOrder order) {
+    public CompletionStage<GuestLine> backUp(BackupJob job) {
         return CompletableFuture.failedFuture(
                 new HypervisorException("A simulated VM has no disks", false));
     }

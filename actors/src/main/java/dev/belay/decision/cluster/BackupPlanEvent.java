@@ -2,6 +2,7 @@ package dev.belay.decision.cluster;
 
 import dev.belay.decision.cluster.BackupPlan.BackupTry;
 import dev.belay.decision.cluster.BackupPlan.Daily;
+import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
 import java.time.Instant;
 import java.util.Optional;
@@ -20,4 +21,7 @@ public sealed interface BackupPlanEvent {
 
     /** A planned backup is whole, or has failed. */
     record BackupTried(Instant at, VmName vm, BackupTry tried) implements BackupPlanEvent {}
+
+    /** A backup is complete, whether scheduled or manual. */
+    record BackupStored(Instant at, VmName vm, StoredBackup backup) implements BackupPlanEvent {}
 }

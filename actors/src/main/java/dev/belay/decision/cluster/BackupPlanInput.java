@@ -2,6 +2,7 @@ package dev.belay.decision.cluster;
 
 import dev.belay.decision.cluster.BackupPlan.BackupTry;
 import dev.belay.decision.cluster.BackupPlan.Daily;
+import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
 import java.time.Instant;
 import java.util.Optional;
@@ -24,4 +25,7 @@ public sealed interface BackupPlanInput {
                     .isPresent();
         }
     }
+
+    /** A node reports where a completed backup is, and what retention removed. */
+    record RecordBackup(VmName vm, StoredBackup backup) implements BackupPlanInput {}
 }

@@ -39,6 +39,8 @@ public final class BackupPlanLife {
                             "Belay saves %d VMs by itself at most. End the backups of another one first"
                                     .formatted(MOST));
             case PlanBackups(var vm, var daily) -> accepted(new BackupsPlanned(at, vm, daily));
+            case BackupPlanInput.RecordBackup(var vm, var backup) ->
+                    accepted(new BackupPlanEvent.BackupStored(at, vm, backup));
             case TellBackup told ->
                     told.isNewTo(state)
                             ? accepted(new BackupTried(at, told.vm(), told.tried()))
@@ -55,6 +57,7 @@ public final class BackupPlanLife {
         return switch (event) {
             case BackupsPlanned(var at, var vm, var daily) ->
                     state.with(vm, daily.map(wish -> BackupPlan.of(vm, wish, at)));
+            case BackupPlanEvent.BackupStored _ -> state;
             case BackupTried(_, var vm, var tried) ->
                     state.with(vm, state.of(vm).map(plan -> plan.after(tried)));
         };

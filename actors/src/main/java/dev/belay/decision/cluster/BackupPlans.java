@@ -28,7 +28,7 @@ public record BackupPlans(List<BackupPlan> all) {
     /**
      * The plan whose backup has waited longest; empty: none is to be made now.
      *
-     * @param canBeSaved whether a VM runs, and has a whole copy of its disks
+     * @param canBeSaved whether a VM has a complete copy of its disks
      */
     public Optional<BackupPlan> turn(Instant now, Predicate<VmName> canBeSaved) {
         return all.stream()

@@ -29,11 +29,11 @@ final class BackupConcern {
             return missed(
                     plan, "There is no such VM any more.", "Restore it, or %s".formatted(end));
         }
-        if (!condition.get().isUp()) {
+        if (!condition.get().isUp() && plan.failed().isEmpty()) {
             return missed(
                     plan,
-                    "It does not run, and only the disks of a running VM can be saved.",
-                    "Let it run, or %s".formatted(end));
+                    "It does not run, and no server can provide its disks.",
+                    "See why with belay vm show %s, or %s".formatted(vm, end));
         }
         return plan.failed()
                 .map(tried -> failed(plan, tried))
@@ -51,7 +51,7 @@ final class BackupConcern {
                 Optional.of(tried.ended()),
                 "The last backup of %s failed".formatted(plan.vm()),
                 tried.remark() + (tried.remark().endsWith(".") ? "" : "."),
-                "Mend that. Belay tries again by itself; when, tells: belay vm backups");
+                "Fix the cause. Belay retries automatically; to see when: belay vm backups");
     }
 
     private static Concern missed(BackupPlan plan, String why, String todo) {

@@ -1,111 +1,93 @@
 package dev.belay.qemu.backup;
 
+import dev.belay.backup.BackupSeries;
+import dev.belay.backup.BackupWriter;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StepNews;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.replica.BackupOrder;
+import dev.belay.replica.BackupJob;
 import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.List;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A backup on its way. It tells in lines of JSON how far it is, and at last what became of it. Who
- * stops listening breaks it off; then nothing of it is left.
+ * A backup in progress, which reports in lines of JSON. Closing it cancels it and leaves nothing
+ * behind.
  */
 public final class Backup implements GuestLine {
     private static final Logger log = LoggerFactory.getLogger(Backup.class);
 
-    private final QemuSettings settings;
-    private final Replica replica;
-    private final BackupOrder order;
-    private final BackupFolder folder;
-    private final List<Integer> disks;
+    /** The share of the progress for copying; the rest is for checksums. */
+    private static final int COPIED = 90;
+
+    private static final int MAX_WARNINGS = 10;
+
+    private final BackupJob job;
+    private final BackupTarget.Mount mount;
+    private final BackupWriter writer;
+    private final BackupSource source;
     private final ImageSaving saving;
-    private final DiskSnapshot snapshot;
-    private final HeldSnapshot held;
     private final StepNews news = new StepNews();
 
-    /** Why it was broken off from here; empty: it was not. */
+    /** Why it was aborted; empty if it was not. */
     private volatile String fault = "";
 
-    private Backup(
-            QemuSettings settings,
-            Replica replica,
-            BackupOrder order,
-            BackupFolder folder,
-            Runnable whenOver) {
-        this.settings = settings;
-        this.replica = replica;
-        this.order = order;
-        this.folder = folder;
-        this.disks = replica.manifest().spec().mirroredDisks();
-        this.saving = new ImageSaving(settings);
-        this.snapshot = new DiskSnapshot(replica::storageQmp, disks);
-        this.held = new HeldSnapshot(settings, replica, snapshot, this::breakOff, whenOver);
+    /** Finds the disks, once the target is known to work. */
+    public interface Opener {
+        BackupSource open() throws IOException;
     }
 
-    /** Takes the moment that the backup shows. */
-    public interface Moment {
-        void take();
-    }
-
-    /** Lets the moment be taken when nothing else happens to the VM's disks. */
-    public interface Turn {
-        void give(Moment moment) throws IOException;
+    private Backup(QemuSettings settings, BackupJob job, Opener opener) throws IOException {
+        this.job = job;
+        saving = new ImageSaving(settings);
+        mount = BackupTarget.check(Path.of(job.order().folder()).resolveSibling(""), job);
+        writer = new BackupWriter(job.disks().vm().value(), job.order(), job.history());
+        try {
+            source = opener.open();
+        } catch (IOException | RuntimeException e) {
+            writer.discard();
+            throw e;
+        }
     }
 
     /**
-     * Returns when the moment is taken that the backup shows. A target that hangs holds up nobody
-     * but the thread that calls this, which should be no virtual one.
+     * Returns once the point in time is fixed. A hanging target blocks the calling thread, which
+     * should not be a virtual one.
      *
-     * @param whenOver is run once, also if this fails, when nothing of the backup slows the guest
+     * @param withoutSource runs if this fails before there is a source to release
      */
     public static Backup begin(
-            QemuSettings settings, Replica replica, BackupOrder order, Turn turn, Runnable whenOver)
-            throws IOException {
-        var spec = replica.manifest().spec();
-        var folder = new BackupFolder(spec.name(), Path.of(order.folder()));
+            QemuSettings settings, BackupJob job, Opener opener, Runnable withoutSource) {
+        Backup backup;
         try {
-            BackupOrder.refusal(spec)
-                    .ifPresent(why -> {
-                        throw new HypervisorException(why, false);
-                    });
-            folder.make();
+            backup = new Backup(settings, job, opener);
         } catch (IOException | RuntimeException e) {
-            whenOver.run();
-            throw e;
+            withoutSource.run();
+            throw new HypervisorException(explain(job, e), true);
         }
-        var backup = new Backup(settings, replica, order, folder, whenOver);
         try {
-            backup.take(turn);
+            var disks = backup.source.open(backup::abort);
+            Thread.ofPlatform()
+                    .daemon()
+                    .name("backup-" + job.disks().vm())
+                    .start(() -> backup.run(disks));
+            return backup;
         } catch (IOException | RuntimeException e) {
-            backup.held.end();
-            folder.giveUp();
-            throw e;
+            backup.source.release();
+            backup.writer.discard();
+            throw new HypervisorException(explain(job, e), true);
         }
-        Thread.ofPlatform().daemon().name("backup-" + replica.right().vm()).start(backup::run);
-        return backup;
-    }
-
-    private void take(Turn turn) throws IOException {
-        held.refuseWithoutRoom();
-        snapshot.prepare(
-                settings.disksDir()
-                        .resolve(
-                                "%s.%s.old"
-                                        .formatted(replica.right().vm(), replica.right().epoch())));
-        turn.give(snapshot::take);
-        snapshot.show();
     }
 
     /**
-     * Takes away what a process of the node left in the middle of a backup. Returns at once.
+     * Removes a snapshot that an earlier process of the node left. Returns at once.
      *
      * @param isBegun whether there is a new backup, which does that itself
      */
@@ -113,77 +95,85 @@ public final class Backup implements GuestLine {
         HeldSnapshot.clearAfter(replica, isBegun);
     }
 
-    private void breakOff(String why) {
+    private void abort(String why) {
         fault = why;
         saving.breakOff();
     }
 
-    private void run() {
+    private void run(Map<String, String> disks) {
         try {
-            for (int n = 0; n < disks.size(); n++) {
-                save(n);
-            }
-            held.end();
-            folder.finish(order.specification());
-            removeOlder();
-            news.tell(
-                    Map.of(
-                            "done",
-                            true,
-                            "server",
-                            settings.serverName(),
-                            "folder",
-                            order.folder()));
+            writer.removeAbandoned();
+            copy(disks);
+            source.release();
+            writer.complete(percent -> {
+                if (!fault.isEmpty()) {
+                    throw new HypervisorException(fault, false);
+                }
+                news.percent(COPIED + percent * (100 - COPIED) / 100);
+            });
+            report(writer.prune());
         } catch (IOException | RuntimeException e) {
-            held.end();
-            log.warn("The backup of {} failed", replica.right().vm(), e);
-            news.failed(fault.isEmpty() ? inWords(e) : fault);
-            giveUp();
+            source.release();
+            log.warn("The backup of {} failed", job.disks().vm(), e);
+            news.failed(fault.isEmpty() ? explain(job, e) : fault);
+            writer.discard();
         } finally {
             news.end();
         }
     }
 
-    private String inWords(Exception failure) {
+    private void copy(Map<String, String> disks) throws IOException {
+        int done = 0;
+        for (var disk : disks.entrySet()) {
+            int before = 100 * done++;
+            saving.save(
+                    disk.getValue(),
+                    writer.image(disk.getKey()),
+                    percent -> {
+                        source.requireUnchanged();
+                        news.percent((before + percent) * COPIED / 100 / disks.size());
+                    });
+        }
+        source.requireUnchanged();
+    }
+
+    private void report(BackupSeries.Pruned pruned) {
+        var line =
+                new HashMap<String, Object>(
+                        Map.of(
+                                "done",
+                                true,
+                                "server",
+                                job.disks().server().value(),
+                                "folder",
+                                writer.path().toString(),
+                                "mountPoint",
+                                mount.point(),
+                                "fileSystem",
+                                mount.fileSystem(),
+                                "removed",
+                                pruned.removed()));
+        if (!pruned.warnings().isEmpty()) {
+            line.put(
+                    "warning",
+                    pruned.warnings().stream()
+                            .limit(MAX_WARNINGS)
+                            .collect(Collectors.joining("; ")));
+        }
+        news.tell(line);
+    }
+
+    private static String explain(BackupJob job, Exception failure) {
         var why = String.valueOf(failure.getMessage());
-        return why.contains("No space left")
-                ? "There is no room for %s on %s. Make room there, or name another folder: older backups go only when the new one is whole."
-                        .formatted(order.folder(), settings.serverName())
+        var target = Path.of(job.order().folder()).resolveSibling("");
+        // Neither Java nor qemu-img reports the error number.
+        if (why.contains("No space left") || why.contains("quota exceeded")) {
+            return "There is no room in %s on %s. Free some space, or choose another directory: older backups are removed only after the new one is complete."
+                    .formatted(target, job.disks().server());
+        }
+        return failure instanceof IOException
+                ? "Cannot access %s. Check that %s is mounted and writable.".formatted(why, target)
                 : why;
-    }
-
-    private void giveUp() {
-        try {
-            folder.giveUp();
-        } catch (IOException e) {
-            log.warn("What is left of a backup cannot be removed", e);
-        }
-    }
-
-    /** The new backup is whole, whatever becomes of the old ones. */
-    private void removeOlder() {
-        if (order.keep() == 0) {
-            return;
-        }
-        try {
-            folder.keepOnly(order.keep(), order.needed());
-        } catch (IOException | RuntimeException e) {
-            log.warn("Older backups of {} cannot be removed", replica.right().vm(), e);
-        }
-    }
-
-    private void save(int n) throws IOException {
-        int k = disks.get(n);
-        var name = replica.manifest().spec().disks().get(k).name();
-        var from =
-                ImageSaving.address(
-                        settings.nbdAddress(),
-                        replica.manifest().nbdPort(),
-                        DiskSnapshot.export(k));
-        saving.save(
-                from,
-                folder.disk(name),
-                percent -> news.percent((100 * n + percent) / disks.size()));
     }
 
     @Override
@@ -193,14 +183,14 @@ public final class Backup implements GuestLine {
 
     @Override
     public void write(byte[] bytes) {
-        throw new UnsupportedOperationException("A backup takes no keys.");
+        throw new UnsupportedOperationException("A backup takes no input.");
     }
 
-    /** Whoever wanted it is gone, or has read its end. */
+    /** The client is gone, or has read the last line. */
     @Override
     public void close() {
-        saving.breakOff();
-        held.end();
+        abort("It was cancelled.");
+        source.release();
         news.end();
     }
 }

@@ -40,7 +40,17 @@ public final class ImageSaving {
 
     void save(String from, Path to, Progress progress) throws IOException {
         convert(
-                List.of("-c", "-t", "writeback", "-f", "raw", "-O", "qcow2", from, to.toString()),
+                List.of(
+                        "-U",
+                        "-c",
+                        "-t",
+                        "writeback",
+                        "-f",
+                        "raw",
+                        "-O",
+                        "qcow2",
+                        from,
+                        to.toString()),
                 progress);
     }
 

@@ -8,6 +8,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.qemu.disk.LegMarks.Mark;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.UefiFiles;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -20,6 +21,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,6 +37,7 @@ public final class LegFiles {
     private final LegMarks marks;
     private final QemuImg images;
     private final NewLegs made;
+    private final UefiFiles uefi;
     private final EarlierLegs earlier;
 
     /** For changes that come from several threads at once; a disk that hangs holds up no others. */
@@ -44,6 +47,7 @@ public final class LegFiles {
         this.paths = new LegPaths(settings);
         this.marks = new LegMarks(paths);
         this.images = new QemuImg(settings);
+        this.uefi = settings.uefi();
         this.made = new NewLegs(paths, marks, images);
         this.earlier = new EarlierLegs(paths, marks, this::settle);
     }
@@ -147,6 +151,31 @@ public final class LegFiles {
         }
     }
 
+    /**
+     * Returns the complete disk files of a stopped VM, by disk name. Nothing of the VM may run
+     * here.
+     */
+    public Map<String, Path> atRest(VmSpec spec, Past past) throws IOException {
+        var vm = spec.name();
+        var files =
+                mirrored(spec).stream()
+                        .collect(Collectors.toMap(DiskSpec::name, disk -> paths.leg(vm, disk)));
+        var mark = marks.of(vm);
+        if (!marks.since(vm).map(past::owns).orElse(past.ran())
+                || Files.exists(paths.setBackFile(vm))
+                || mark.filter(m -> m.kind() != Mark.Kind.OVERLAID).isPresent()
+                || !files.values().stream().allMatch(Files::exists)) {
+            throw new HypervisorException(
+                    "%s has no complete, current copy of all disks of '%s'. Disks that were just added or inherited get there at the next start. See: belay vm disks %2$s"
+                            .formatted(paths.root(), vm),
+                    true);
+        }
+        if (mark.isPresent()) {
+            settle(vm, mark.get());
+        }
+        return files;
+    }
+
     /** A guest may write to them from here on. */
     public void inUse(VmName vm) throws IOException {
         marks.touched(vm);
@@ -228,7 +257,7 @@ public final class LegFiles {
         // needed.
         var sizes = new ArrayList<Long>();
         for (var disk : disks) {
-            sizes.add(images.size(disk));
+            sizes.add(size(vm, disk));
         }
         var base = areAsLarge(vm, disks, sizes) ? marks.base(vm) : Optional.<Epoch>empty();
         takeInOthers(vm, disks);
@@ -265,6 +294,31 @@ public final class LegFiles {
         }
         LegMarks.force(paths.folder(vm), StandardOpenOption.READ);
         return base;
+    }
+
+    /**
+     * Returns the size for a second copy, without the disk's image where possible: that may be long
+     * gone.
+     */
+    private long size(VmName vm, DiskSpec disk) {
+        long stated = disk.sizeMiB() * QemuImg.MIB;
+        long here = paths.leg(vm, disk).toFile().length();
+        if (stated > 0 && stated == here) {
+            return stated;
+        }
+        if (disk.path().map(Path::of).filter(image -> !Files.isReadable(image)).isEmpty()) {
+            return images.size(disk);
+        }
+        if (disk.isFlash() && here == 0) {
+            return uefi.firstVariables().toFile().length();
+        }
+        if (stated == 0 && here == 0) {
+            throw new HypervisorException(
+                    "The size of the disk '%s' is unknown here, because its image %s is missing. Bring the image back; or stop the VM and replace 'image' by 'sizeMiB' in its file (belay vm disks shows the size)."
+                            .formatted(disk.name(), disk.path().orElseThrow()),
+                    true);
+        }
+        return stated > 0 ? stated : here;
     }
 
     /** A disk that was taken away from the VM may come back to it, and has to be whole then. */

@@ -1,15 +1,19 @@
 package dev.belay.qemu.disk;
 
+import dev.belay.backup.Verification;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
 import dev.belay.qemu.disk.LegMarks.Mark;
+import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -73,11 +77,39 @@ final class NewLegs {
         var fresh = LegPaths.unfinished(leg);
         Files.deleteIfExists(fresh);
         if (disk.path().isPresent()) {
-            images.copy(disk, disk.path().get(), fresh);
+            copy(disk, disk.path().get(), fresh);
         }
         enlarge(fresh, disk);
         Files.move(fresh, leg, StandardCopyOption.ATOMIC_MOVE);
         LegMarks.force(paths.folder(vm), StandardOpenOption.READ);
+    }
+
+    /**
+     * Copies an image. If it is part of a backup, this server checks what it reads, however the VM
+     * was created.
+     */
+    private void copy(DiskSpec disk, String image, Path to) throws IOException {
+        var damage = new FutureTask<>(() -> Verification.ofImage(Path.of(image)));
+        // Side by side, so that the file is read from the share only once.
+        Thread.ofPlatform().daemon().name("verify " + disk.name()).start(damage);
+        try {
+            images.copy(disk, image, to);
+            var problem = damage.get();
+            if (problem.isPresent()) {
+                Files.delete(to);
+                throw new HypervisorException(
+                        "The backup in %1$s is damaged: %2$s. Find an intact one with: belay vm backup verify %1$s"
+                                .formatted(Path.of(image).getParent(), problem.get()),
+                        true);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException(e);
+        } catch (ExecutionException e) {
+            throw new IOException(e.getCause());
+        } finally {
+            damage.cancel(true);
+        }
     }
 
     /** To what they shall have by now. None ever gets smaller. */

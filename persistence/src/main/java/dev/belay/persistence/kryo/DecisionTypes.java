@@ -174,6 +174,9 @@ public final class DecisionTypes implements KryoTypes {
         registry.persisted(485, "cluster.state.BackupPlans/1", BackupPlans.class);
         registry.part(486, BackupPlanInput.PlanBackups.class);
         registry.part(487, BackupPlanInput.TellBackup.class);
+        registry.persisted(488, "cluster.BackupStored/1", BackupPlanEvent.BackupStored.class);
+        registry.part(489, BackupPlanInput.RecordBackup.class);
+        registry.since(3, BackupPlanEvent.BackupStored.class, BackupPlanInput.RecordBackup.class);
         registry.since(
                 2,
                 BackupPlan.class,

@@ -10,6 +10,9 @@ import dev.belay.calm.RosterEntity;
 import dev.belay.decision.cluster.Outlook;
 import dev.belay.decision.server.Detour;
 import dev.belay.entity.Reply;
+import dev.belay.model.BackupContext;
+import dev.belay.model.BackupOptions;
+import dev.belay.replica.BackupJob;
 import dev.belay.replica.BackupOrder;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
@@ -118,6 +121,20 @@ public final class MessageTypes implements KryoTypes {
         registry.part(567, GuestDoor.class);
         registry.message(568, "node.BackUp", ServerDesk.BackUp.class);
         registry.part(569, BackupOrder.class);
+        registry.message(611, "node.StartBackup", ServerDesk.StartBackup.class);
+        registry.part(612, BackupJob.class);
+        registry.part(613, BackupJob.InUse.class);
+        registry.part(614, BackupJob.Offline.class);
+        registry.part(615, BackupOptions.class);
+        registry.part(616, BackupContext.class);
+        registry.since(
+                3,
+                ServerDesk.StartBackup.class,
+                BackupJob.class,
+                BackupJob.InUse.class,
+                BackupJob.Offline.class,
+                BackupOptions.class,
+                BackupContext.class);
         registry.message(601, "node.ListImages", ServerDesk.ListImages.class);
         registry.message(602, "node.ImagesListed", ServerDesk.ImagesListed.class);
         registry.message(603, "node.OpenImage", ServerDesk.OpenImage.class);

@@ -18,6 +18,7 @@ import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
+import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
 
 /** The values of {@code dev.belay.model}, parts of events and messages: ids 100 to 199. */
@@ -53,5 +54,7 @@ public final class ModelTypes implements KryoTypes {
         registry.part(124, CloudInit.class);
         registry.part(130, ClusterImage.class);
         registry.since(2, ClusterImage.class);
+        registry.part(131, StoredBackup.class);
+        registry.since(3, StoredBackup.class);
     }
 }

@@ -52,6 +52,7 @@ import dev.belay.model.Placement;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.Shutdown;
+import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.persistence.kryo.testing.GoldenFiles;
@@ -445,6 +446,16 @@ class StoredTypesTest {
         return Map.of(
                 "cluster.BackupsPlanned/1",
                 new BackupPlanEvent.BackupsPlanned(AT, vm, Optional.of(daily)),
+                "cluster.BackupStored/1",
+                new BackupPlanEvent.BackupStored(
+                        AT,
+                        vm,
+                        new StoredBackup(
+                                new ServerName("alpha"),
+                                "/backup/web-20261101-120000",
+                                "/backup",
+                                "nfs4 nas:/backup",
+                                List.of("web-20261031-120000"))),
                 "cluster.BackupTried/1",
                 new BackupPlanEvent.BackupTried(AT, vm, saved),
                 "cluster.state.BackupPlans/1",

@@ -1,0 +1,23 @@
+package dev.belay.model;
+
+import java.util.List;
+
+/**
+ * A completed backup, as the journal records it.
+ *
+ * @param server the one that wrote it
+ * @param folder its absolute path on that server
+ * @param mountPoint where the file system that holds it was mounted
+ * @param fileSystem type and source of that file system, like {@code nfs4 nas:/backup}
+ * @param removed names of the older backups that retention removed
+ */
+public record StoredBackup(
+        ServerName server,
+        String folder,
+        String mountPoint,
+        String fileSystem,
+        List<String> removed) {
+    public StoredBackup {
+        removed = List.copyOf(removed);
+    }
+}

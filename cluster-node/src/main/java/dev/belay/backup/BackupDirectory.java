@@ -1,0 +1,194 @@
+package dev.belay.backup;
+
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.SerializationFeature;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/**
+ * Reads and writes the files of one backup. Its content is untrusted: others may write to the
+ * share. Blocks.
+ */
+public record BackupDirectory(Path path) {
+    public static final String SPECIFICATION = "vm.json";
+    public static final String MANIFEST = "backup.json";
+    public static final String UNFINISHED = ".unfinished";
+
+    private static final long MIB = 1024 * 1024;
+    private static final int QCOW_MAGIC = 0x514649fb;
+    private static final int QCOW_SIZE_AT = 24;
+    private static final Pattern FILE_NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9.-]{0,99}");
+    private static final ObjectMapper JSON =
+            new ObjectMapper()
+                    .registerModule(new Jdk8Module())
+                    .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+                    .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES)
+                    .enable(SerializationFeature.INDENT_OUTPUT);
+
+    /** Lists the subdirectories of a target by name, without following links. */
+    public static List<BackupDirectory> in(Path target) throws IOException {
+        try (var entries = Files.list(target)) {
+            return entries.filter(entry -> Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS))
+                    .sorted()
+                    .map(BackupDirectory::new)
+                    .toList();
+        }
+    }
+
+    public String name() {
+        return String.valueOf(path.getFileName());
+    }
+
+    public boolean isUnfinished() {
+        return name().endsWith(UNFINISHED);
+    }
+
+    /** Whether it holds a backup, intact or not. */
+    public boolean isBackup() {
+        return hasManifest() || Files.exists(path.resolve(SPECIFICATION));
+    }
+
+    boolean hasManifest() {
+        return Files.exists(path.resolve(MANIFEST));
+    }
+
+    /** Returns the manifest; empty if it is missing or invalid. */
+    public Optional<BackupManifest> manifest() {
+        try {
+            return Optional.ofNullable(JSON.treeToValue(read(MANIFEST), BackupManifest.class))
+                    .filter(manifest ->
+                            manifest.files().keySet().stream()
+                                    .allMatch(FILE_NAME.asMatchPredicate()));
+        } catch (IOException | IllegalArgumentException _) {
+            return Optional.empty();
+        }
+    }
+
+    /** Returns the VM's specification; empty if it is missing or invalid. */
+    public Optional<ObjectNode> specification() {
+        try {
+            return read(SPECIFICATION) instanceof ObjectNode spec
+                    ? Optional.of(spec)
+                    : Optional.empty();
+        } catch (IOException _) {
+            return Optional.empty();
+        }
+    }
+
+    /** Returns the VM's name; an empty text if no file tells it. */
+    public String vm() {
+        return manifest()
+                .map(BackupManifest::vm)
+                .or(() -> specification().map(spec -> spec.path("name").asText()))
+                .orElse("");
+    }
+
+    private JsonNode read(String name) throws IOException {
+        var file = path.resolve(name);
+        if (!Files.isRegularFile(file) || Files.size(file) > MIB) {
+            throw new IOException(file + " is not a file of at most 1 MiB");
+        }
+        return JSON.readTree(file.toFile());
+    }
+
+    public void write(String name, Object json) throws IOException {
+        Files.writeString(path.resolve(name), JSON.writeValueAsString(json) + "\n");
+    }
+
+    /** Returns the names of all entries. */
+    public List<String> files() throws IOException {
+        try (var entries = Files.list(path)) {
+            return entries.map(entry -> entry.getFileName().toString()).sorted().toList();
+        }
+    }
+
+    /** Returns the names of the disk images that the specification lists. */
+    List<String> images() {
+        return specification().stream()
+                .flatMap(spec -> savedDisks(spec).stream())
+                .map(BackupDirectory::image)
+                .toList();
+    }
+
+    private static List<ObjectNode> savedDisks(ObjectNode spec) {
+        return spec.path("disks")
+                .valueStream()
+                .filter(disk ->
+                        disk.path("kind").asText().equalsIgnoreCase("mirrored")
+                                && FILE_NAME.matcher(image(disk)).matches())
+                .map(ObjectNode.class::cast)
+                .toList();
+    }
+
+    private static String image(JsonNode disk) {
+        var image = disk.path("image").asText();
+        return image.substring(image.lastIndexOf('/') + 1);
+    }
+
+    /**
+     * Points a specification's disks at this backup's images, and states their sizes: with those, a
+     * VM that has run needs the images no longer.
+     *
+     * @param location where servers will find this directory
+     */
+    public ObjectNode withImages(ObjectNode specification, Path location) {
+        var spec = specification.deepCopy();
+        for (var disk : savedDisks(spec)) {
+            var image = image(disk);
+            disk.put("image", location.resolve(image).toString());
+            // UEFI's flash has a fixed size.
+            if (!disk.path("bus").asText().equalsIgnoreCase("flash")
+                    && disk.path("sizeMiB").asText("0").equals("0")) {
+                diskSize(image).ifPresent(size -> disk.put("sizeMiB", Math.ceilDiv(size, MIB)));
+            }
+        }
+        return spec;
+    }
+
+    /** Returns the virtual size from a qcow2 header; empty if there is none. */
+    Optional<Long> diskSize(String image) {
+        if (!Files.isRegularFile(path.resolve(image))) {
+            return Optional.empty();
+        }
+        try (var file = new RandomAccessFile(path.resolve(image).toFile(), "r")) {
+            boolean isQcow = file.readInt() == QCOW_MAGIC;
+            file.seek(QCOW_SIZE_AT);
+            return Optional.of(file.readLong()).filter(_ -> isQcow);
+        } catch (IOException _) {
+            return Optional.empty();
+        }
+    }
+
+    /**
+     * Deletes the backup. An interrupted deletion leaves an unfinished directory with its manifest.
+     */
+    public void delete() throws IOException {
+        if (!isUnfinished()) {
+            new BackupDirectory(
+                            Files.move(
+                                    path,
+                                    path.resolveSibling(name() + UNFINISHED),
+                                    StandardCopyOption.ATOMIC_MOVE))
+                    .delete();
+            return;
+        }
+        for (var file : files()) {
+            if (!file.equals(MANIFEST)) {
+                Files.delete(path.resolve(file));
+            }
+        }
+        Files.deleteIfExists(path.resolve(MANIFEST));
+        Files.delete(path);
+    }
+}

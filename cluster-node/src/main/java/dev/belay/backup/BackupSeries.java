@@ -1,0 +1,206 @@
+package dev.belay.backup;
+
+import dev.belay.backup.BackupManifest.Origin;
+import dev.belay.model.BackupContext;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/**
+ * The backups in a target directory that provably belong to one cluster, VM and series. Only
+ * manifests and the journal count as proof, never names or clocks. Blocks.
+ */
+public record BackupSeries(Path target, String vm, BackupContext history) {
+    /** The names of the removed backups have to fit into one message. */
+    private static final int MAX_REMOVED = 500;
+
+    private static final Duration ABANDONED_AFTER = Duration.ofHours(12);
+
+    /**
+     * What retention did.
+     *
+     * @param removed directory names
+     * @param warnings why it left a backup that the user may expect to be gone
+     */
+    public record Pruned(List<String> removed, List<String> warnings) {}
+
+    private record Member(BackupDirectory backup, long sequence) {}
+
+    /**
+     * Returns the origin of the next backup. A VM restored from its own backup continues the
+     * series.
+     */
+    public Origin next() throws IOException {
+        var sources =
+                history.images().stream()
+                        .map(image -> real(Path.of(image).resolveSibling("")))
+                        .collect(Collectors.toSet());
+        var predecessors = new TreeSet<String>();
+        var origins = new ArrayList<Origin>();
+        for (var backup : BackupDirectory.in(target)) {
+            origin(backup)
+                    .ifPresent(origin -> {
+                        origins.add(origin);
+                        if (origin.vmId().equals(history.vmId())
+                                || sources.contains(real(backup.path()))) {
+                            predecessors.add(origin.vmId());
+                            predecessors.addAll(origin.predecessors());
+                        }
+                    });
+        }
+        predecessors.remove(history.vmId());
+        long last =
+                origins.stream()
+                        .filter(at(0, predecessors)::continues)
+                        .mapToLong(Origin::sequence)
+                        .max()
+                        .orElse(0);
+        return at(last + 1, predecessors);
+    }
+
+    private Origin at(long sequence, Set<String> predecessors) {
+        return new Origin(
+                history.clusterId(),
+                history.vmId(),
+                List.copyOf(predecessors),
+                history.options().series(),
+                sequence);
+    }
+
+    /** Returns the origin if this cluster made the backup, of a VM with this name. */
+    private Optional<Origin> origin(BackupDirectory backup) {
+        return backup.manifest()
+                .filter(manifest ->
+                        manifest.format() == BackupManifest.FORMAT && manifest.vm().equals(vm))
+                .flatMap(BackupManifest::origin)
+                .filter(origin -> origin.clusterId().equals(history.clusterId()));
+    }
+
+    /**
+     * Removes older complete backups until {@code keep} are left.
+     *
+     * @param newest the backup that was just completed; it always stays
+     * @param needed directories with files that a VM still needs
+     */
+    public Pruned prune(Origin newest, int keep, Set<String> needed) throws IOException {
+        var warnings = new ArrayList<String>();
+        var older = new ArrayList<Member>();
+        int unproven = 0;
+        for (var backup : BackupDirectory.in(target)) {
+            if (backup.isUnfinished() || !backup.vm().equals(vm)) {
+                continue;
+            }
+            var sequence = sequence(backup, newest).filter(number -> number < newest.sequence());
+            if (sequence.isEmpty()) {
+                unproven += backup.manifest().flatMap(BackupManifest::origin).isEmpty() ? 1 : 0;
+            } else if (Verification.missing(backup).isEmpty()) {
+                older.add(new Member(backup, sequence.get()));
+            } else {
+                warnings.add(backup.name() + " is damaged, and was neither counted nor removed");
+            }
+        }
+        if (unproven > 0) {
+            warnings.add(
+                    "kept %d older backup(s) of unknown origin: remove them by hand when you no longer need them"
+                            .formatted(unproven));
+        }
+        var inUse =
+                needed.stream().map(Path::of).map(BackupSeries::real).collect(Collectors.toSet());
+        var removed = new ArrayList<String>();
+        older.sort(Comparator.comparingLong(Member::sequence));
+        for (var old : older.subList(0, Math.clamp(older.size() + 1L - keep, 0, MAX_REMOVED))) {
+            var name = old.backup().name();
+            remove(old.backup(), inUse)
+                    .ifPresentOrElse(
+                            why -> warnings.add(name + " was not removed: " + why),
+                            () -> removed.add(name));
+        }
+        return new Pruned(removed, warnings);
+    }
+
+    /**
+     * Returns the backup's place in this series. Those known only from the journal come before all
+     * others.
+     */
+    private Optional<Long> sequence(BackupDirectory backup, Origin newest) {
+        var manifest = backup.manifest();
+        if (manifest.filter(known -> !known.directory().equals(backup.name())).isPresent()) {
+            return Optional.empty();
+        }
+        if (manifest.flatMap(BackupManifest::origin).isPresent()) {
+            return origin(backup).filter(newest::continues).map(Origin::sequence);
+        }
+        long index = history.recorded().indexOf(backup.name());
+        return index < 0 ? Optional.empty() : Optional.of(index - history.recorded().size());
+    }
+
+    /** Returns why the backup stays; empty if it is gone. */
+    private static Optional<String> remove(BackupDirectory backup, Set<Path> inUse) {
+        if (inUse.contains(real(backup.path()))) {
+            return Optional.of("a VM still needs its files");
+        }
+        try {
+            if (hasOtherFiles(backup, backup.images()::contains)) {
+                return Optional.of("it holds files that Belay did not write");
+            }
+            backup.delete();
+            return Optional.empty();
+        } catch (IOException e) {
+            return Optional.of("cannot delete " + e.getMessage());
+        }
+    }
+
+    private static boolean hasOtherFiles(BackupDirectory backup, Predicate<String> isImage)
+            throws IOException {
+        return !backup.files().stream()
+                .allMatch(
+                        isImage.or(
+                                Set.of(BackupDirectory.MANIFEST, BackupDirectory.SPECIFICATION)
+                                        ::contains));
+    }
+
+    /**
+     * Removes unfinished backups of this VM that a crashed server left, and returns their names.
+     *
+     * @param now by the target's clock, which also stamps the files of a backup in progress
+     */
+    public List<String> removeAbandoned(Instant now) throws IOException {
+        var removed = new ArrayList<String>();
+        for (var backup : BackupDirectory.in(target)) {
+            if (backup.isUnfinished()
+                    && origin(backup).isPresent()
+                    && !hasOtherFiles(backup, file -> file.endsWith(".qcow2"))
+                    && lastWritten(backup).plus(ABANDONED_AFTER).isBefore(now)) {
+                backup.delete();
+                removed.add(backup.name());
+            }
+        }
+        return removed;
+    }
+
+    private static Instant lastWritten(BackupDirectory backup) throws IOException {
+        return Instant.ofEpochMilli(
+                backup.files().stream()
+                        .mapToLong(file -> backup.path().resolve(file).toFile().lastModified())
+                        .max()
+                        .orElse(0));
+    }
+
+    private static Path real(Path directory) {
+        try {
+            return directory.toRealPath();
+        } catch (IOException _) {
+            // A VM's image need not be on this server.
+            return directory;
+        }
+    }
+}

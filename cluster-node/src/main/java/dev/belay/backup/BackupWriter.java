@@ -1,0 +1,174 @@
+package dev.belay.backup;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.model.BackupContext;
+import dev.belay.replica.BackupOrder;
+import dev.belay.replica.DurableFile;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.IntConsumer;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Creates one backup directory. It gets its final name only when it is complete and flushed.
+ * Blocks.
+ */
+public final class BackupWriter {
+    public static final String RETENTION_PAUSED =
+            "older backups are not removed until all nodes are updated (belay update)";
+
+    private static final Logger LOG = LoggerFactory.getLogger(BackupWriter.class);
+
+    private final BackupOrder order;
+    private final Path path;
+    private final BackupDirectory draft;
+    private final BackupManifest manifest;
+    private final Optional<BackupSeries> series;
+    private final List<String> removed = new ArrayList<>();
+
+    /** Creates the unfinished directory. */
+    public BackupWriter(String vm, BackupOrder order, Optional<BackupContext> history)
+            throws IOException {
+        this.order = order;
+        var wanted = Path.of(order.folder());
+        series = history.map(known -> new BackupSeries(wanted.resolveSibling(""), vm, known));
+        var origin =
+                series.isPresent()
+                        ? Optional.of(series.get().next())
+                        : Optional.<BackupManifest.Origin>empty();
+        path = reserve(wanted);
+        draft = new BackupDirectory(unfinished(path));
+        manifest =
+                new BackupManifest(
+                        BackupManifest.FORMAT,
+                        vm,
+                        String.valueOf(path.getFileName()),
+                        Instant.now().toString(),
+                        origin,
+                        Map.of());
+        try {
+            draft.write(BackupDirectory.MANIFEST, manifest);
+        } catch (IOException e) {
+            discard();
+            throw e;
+        }
+    }
+
+    /** Finds a free name: another cluster may back up a VM of the same name in the same second. */
+    private static Path reserve(Path wanted) throws IOException {
+        for (int n = 1; ; n++) {
+            var path = n == 1 ? wanted : Path.of(wanted + "-" + n);
+            try {
+                if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
+                    Files.createDirectory(
+                            unfinished(path),
+                            PosixFilePermissions.asFileAttribute(
+                                    PosixFilePermissions.fromString("rwx------")));
+                    return path;
+                }
+            } catch (FileAlreadyExistsException _) {
+                LOG.debug("Another backup is being written to {}", path);
+            }
+        }
+    }
+
+    private static Path unfinished(Path path) {
+        return Path.of(path + BackupDirectory.UNFINISHED);
+    }
+
+    /** Returns where the complete backup will be. */
+    public Path path() {
+        return path;
+    }
+
+    /** Returns the file to write a disk to. */
+    public Path image(String disk) {
+        return draft.path().resolve(disk + ".qcow2");
+    }
+
+    /** Frees the space of abandoned attempts, if possible. */
+    public void removeAbandoned() {
+        try {
+            if (series.isPresent()) {
+                removed.addAll(
+                        series.get()
+                                .removeAbandoned(
+                                        Files.getLastModifiedTime(draft.path()).toInstant()));
+            }
+        } catch (IOException e) {
+            LOG.warn("Cannot remove unfinished backups beside {}", path, e);
+        }
+    }
+
+    /** Adds the specification and the checksums. After this the backup survives a power cut. */
+    public void complete(IntConsumer progress) throws IOException {
+        var spec = (ObjectNode) new ObjectMapper().readTree(order.specification());
+        draft.write(BackupDirectory.SPECIFICATION, draft.withImages(spec, path));
+        var files =
+                Stream.concat(draft.images().stream(), Stream.of(BackupDirectory.SPECIFICATION))
+                        .map(draft.path()::resolve)
+                        .toList();
+        var blocks =
+                Checksum.percentOf(
+                        files.stream().mapToLong(file -> file.toFile().length()).sum(), progress);
+        var sums = new HashMap<String, Checksum>();
+        for (var file : files) {
+            DurableFile.force(file);
+            sums.put(file.getFileName().toString(), Checksum.of(file, blocks));
+        }
+        draft.write(BackupDirectory.MANIFEST, manifest.withFiles(sums));
+        DurableFile.force(draft.path().resolve(BackupDirectory.MANIFEST));
+        DurableFile.force(draft.path());
+        Files.move(draft.path(), path, StandardCopyOption.ATOMIC_MOVE);
+        DurableFile.force(path.resolveSibling(""));
+    }
+
+    /** Applies retention. The new backup is good even if that fails. */
+    public BackupSeries.Pruned prune() {
+        var warnings = new ArrayList<String>();
+        if (order.keep() > 0 && series.isEmpty()) {
+            warnings.add(RETENTION_PAUSED);
+        } else if (order.keep() > 0) {
+            try {
+                var pruned =
+                        series.orElseThrow()
+                                .prune(
+                                        manifest.origin().orElseThrow(),
+                                        order.keep(),
+                                        order.needed());
+                removed.addAll(pruned.removed());
+                warnings.addAll(pruned.warnings());
+            } catch (IOException | UncheckedIOException e) {
+                warnings.add("older backups were not removed: cannot read " + e.getMessage());
+            }
+        }
+        removed.forEach(name -> LOG.info("Removed the backup {}", path.resolveSibling(name)));
+        return new BackupSeries.Pruned(List.copyOf(removed), warnings);
+    }
+
+    /** Removes what was written, unless the backup is complete. */
+    public void discard() {
+        try {
+            if (Files.isDirectory(draft.path())) {
+                draft.delete();
+            }
+        } catch (IOException e) {
+            LOG.warn("Cannot remove {}", draft.path(), e);
+        }
+    }
+}

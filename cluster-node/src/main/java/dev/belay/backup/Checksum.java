@@ -1,0 +1,49 @@
+package dev.belay.backup;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.IntConsumer;
+import java.util.function.LongConsumer;
+
+/** Length and SHA-256 of a file. */
+public record Checksum(long bytes, String sha256) {
+    private static final int BUFFER = 1 << 20;
+
+    /**
+     * Reads the whole file.
+     *
+     * @param progress gets the length of each block; what it throws cancels the reading
+     */
+    public static Checksum of(Path file, LongConsumer progress) throws IOException {
+        try (var in = Files.newInputStream(file)) {
+            var digest = MessageDigest.getInstance("SHA-256");
+            var buffer = new byte[BUFFER];
+            long bytes = 0;
+            for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
+                digest.update(buffer, 0, n);
+                bytes += n;
+                progress.accept(n);
+            }
+            return new Checksum(bytes, HexFormat.of().formatHex(digest.digest()));
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("Every Java has SHA-256", e);
+        }
+    }
+
+    /** Turns block lengths into percentages of a total, each reported once. */
+    public static LongConsumer percentOf(long total, IntConsumer progress) {
+        var done = new AtomicLong();
+        long all = Math.max(1, total);
+        return block -> {
+            long now = done.addAndGet(block);
+            if (100 * now / all > 100 * (now - block) / all) {
+                progress.accept((int) Math.min(100, 100 * now / all));
+            }
+        };
+    }
+}

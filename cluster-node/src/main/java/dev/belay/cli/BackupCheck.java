@@ -1,0 +1,155 @@
+package dev.belay.cli;
+
+import dev.belay.backup.BackupDirectory;
+import dev.belay.backup.BackupManifest;
+import dev.belay.backup.Verification;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
+
+/** Verifies backups on this machine, with progress on stderr. */
+record BackupCheck(PrintWriter err) {
+    private static final Duration QUIET = Duration.ofSeconds(2);
+
+    /** Fails unless the path is a directory that this user can read. */
+    static BackupDirectory open(Path folder) {
+        var path = folder.toAbsolutePath().normalize();
+        if (Files.isDirectory(path) && !Files.isReadable(path)) {
+            throw new CliException(
+                    "You have no permission to read %s.".formatted(path),
+                    "Backups belong to root: use sudo.");
+        }
+        if (!Files.isDirectory(path)) {
+            throw new CliException(
+                    "There is no backup in %s: it is not a directory on this machine."
+                            .formatted(path),
+                    "Mount the backup storage, and name a directory that belay vm backup created.");
+        }
+        return new BackupDirectory(path);
+    }
+
+    /** Lists the finished backups in a target directory. */
+    static List<BackupDirectory> in(Path target) {
+        try {
+            return BackupDirectory.in(target).stream()
+                    .filter(backup -> backup.isBackup() && !backup.isUnfinished())
+                    .toList();
+        } catch (IOException e) {
+            throw new CliException(
+                    "Cannot list %s.".formatted(target),
+                    "Check that it is mounted, and that you may read it.");
+        }
+    }
+
+    Verification verify(BackupDirectory backup) {
+        var told = new AtomicLong(System.nanoTime());
+        return Verification.of(
+                backup,
+                percent -> {
+                    if (System.nanoTime() - told.get() > QUIET.toNanos()) {
+                        told.set(System.nanoTime());
+                        err.println("Verifying %s: %d %%".formatted(backup.name(), percent));
+                        err.flush();
+                    }
+                });
+    }
+
+    /** Names the newest backup of the same VM and cluster that passes verification. */
+    String lastGood(BackupDirectory damaged) {
+        var cluster = origin(damaged).map(BackupManifest.Origin::clusterId);
+        var vm = damaged.vm();
+        var series =
+                in(damaged.path().resolveSibling("")).stream()
+                        .filter(other -> !other.equals(damaged) && other.vm().equals(vm))
+                        .filter(other ->
+                                cluster.isEmpty()
+                                        || origin(other)
+                                                .filter(origin ->
+                                                        !origin.clusterId().equals(cluster.get()))
+                                                .isEmpty())
+                        .collect(
+                                Collectors.groupingBy(other ->
+                                        origin(other)
+                                                .map(origin -> origin.vmId() + origin.series())
+                                                .orElse("")));
+        // Sequence numbers order a series; only the clock can compare two series.
+        Comparator<BackupDirectory> byTime =
+                Comparator.comparing(
+                        backup -> backup.manifest().map(BackupManifest::created).orElse(""));
+        var newestFirst =
+                Comparator.<BackupDirectory>comparingLong(backup ->
+                                origin(backup).map(BackupManifest.Origin::sequence).orElse(0L))
+                        .thenComparing(BackupDirectory::name)
+                        .reversed();
+        return series.values().stream()
+                .flatMap(backups ->
+                        backups.stream().sorted(newestFirst).toList().stream()
+                                .filter(backup ->
+                                        verify(backup).result() != Verification.Integrity.DAMAGED)
+                                .findFirst()
+                                .stream())
+                .max(byTime)
+                .map(good ->
+                        good.manifest().isPresent()
+                                ? "The last good backup is " + good.path()
+                                : "The newest other backup has no checksums: " + good.path())
+                .orElse(
+                        "No other backup of this VM in that directory is intact. To salvage data, copy the .qcow2 files to another directory and create a VM from them.");
+    }
+
+    private static Optional<BackupManifest.Origin> origin(BackupDirectory backup) {
+        return backup.manifest().flatMap(BackupManifest::origin);
+    }
+
+    /** Verifies one backup, or all in a target directory, and returns the worst result. */
+    Verification.Integrity report(Path folder, Session session) {
+        var named = open(folder);
+        var backups = named.isBackup() ? List.of(named) : in(named.path());
+        if (backups.isEmpty()) {
+            throw new CliException(
+                    "There is no backup in %s.".formatted(named.path()),
+                    "Check that the backup storage is mounted, and that you may read it (sudo).");
+        }
+        var results = EnumSet.noneOf(Verification.Integrity.class);
+        var json = ApiClient.MAPPER.createArrayNode();
+        for (var backup : backups) {
+            var found = verify(backup);
+            results.add(found.result());
+            json.addObject()
+                    .put("folder", backup.path().toString())
+                    .put("result", found.result().name())
+                    .set("problems", ApiClient.MAPPER.valueToTree(found.problems()));
+            if (!session.json()) {
+                session.out()
+                        .println(
+                                backup.path()
+                                        + ": "
+                                        + switch (found.result()) {
+                                            case INTACT -> "intact, all checksums match";
+                                            case UNVERIFIABLE ->
+                                                    "not verified: all files are there, but it has no checksums (made by Belay 0.2.0, or backup.json was removed)";
+                                            case DAMAGED ->
+                                                    "damaged: "
+                                                            + String.join("; ", found.problems());
+                                        });
+                session.out().flush();
+            }
+        }
+        if (session.json()) {
+            session.out().println(json);
+        }
+        if (named.isBackup() && results.contains(Verification.Integrity.DAMAGED)) {
+            err.println(lastGood(named));
+        }
+        return Collections.max(results);
+    }
+}

@@ -1,0 +1,38 @@
+package dev.belay.cli;
+
+import dev.belay.cli.ApiClient.Answer;
+import java.time.Duration;
+
+/** Deletes a VM and creates another under its name. The old disks stay on the servers. */
+record VmReplacement(Session session, String name) {
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+    private static final Duration POLL = Duration.ofMillis(250);
+
+    interface Creation {
+        Answer create() throws InterruptedException;
+    }
+
+    Answer with(Creation creation) throws InterruptedException {
+        session.err().println("Powering off and replacing %s.".formatted(name));
+        session.err().flush();
+        session.client().change("DELETE", VmCommand.path(name) + "?force=true");
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (session.client().find(VmCommand.path(name)).isPresent()) {
+            if (System.nanoTime() > deadline) {
+                throw new CliException(
+                        "The VM '%s' is still being deleted, so the backup was not restored."
+                                .formatted(name),
+                        "See why with belay vm show %s, then repeat this command.".formatted(name));
+            }
+            Thread.sleep(POLL);
+        }
+        try {
+            return creation.create();
+        } catch (CliException e) {
+            throw new CliException(
+                    "The VM '%s' was deleted, but restoring it failed: %s"
+                            .formatted(name, e.getMessage()),
+                    "Repeat this command. The old disks are still there: belay vm disks " + name);
+        }
+    }
+}

@@ -1,0 +1,22 @@
+package dev.belay.qemu.backup;
+
+import java.io.IOException;
+import java.util.Map;
+import java.util.function.Consumer;
+
+/** A VM's mirrored disks as they were at one point in time. */
+public interface BackupSource {
+    /**
+     * Fixes the point in time.
+     *
+     * @param abort gets the reason if the disks cannot be provided any longer
+     * @return the raw image of each disk as qemu-img addresses it, by disk name
+     */
+    Map<String, String> open(Consumer<String> abort) throws IOException;
+
+    /** Fails if what was read so far may not be from that point in time. */
+    void requireUnchanged() throws IOException;
+
+    /** Releases the disks. May be called repeatedly, and without {@link #open}. */
+    void release();
+}

@@ -1,0 +1,69 @@
+package dev.belay.qemu.backup;
+
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.replica.Replica;
+import java.io.IOException;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+
+/** Reads the disks of a running replica through a snapshot in its storage daemon. */
+public final class SnapshotSource implements BackupSource {
+    /** Runs an action while nothing else happens to the VM's disks. */
+    public interface Exclusive {
+        void run(Runnable action) throws IOException;
+    }
+
+    private final QemuSettings settings;
+    private final Replica replica;
+    private final Exclusive exclusive;
+    private final DiskSnapshot snapshot;
+    private final HeldSnapshot held;
+    private final CompletableFuture<String> aborted = new CompletableFuture<>();
+
+    /**
+     * @param onRelease runs once, when the snapshot is gone
+     */
+    public SnapshotSource(
+            QemuSettings settings, Replica replica, Exclusive exclusive, Runnable onRelease) {
+        this.settings = settings;
+        this.replica = replica;
+        this.exclusive = exclusive;
+        snapshot = new DiskSnapshot(replica::storageQmp, replica.manifest().spec().mirroredDisks());
+        held = new HeldSnapshot(settings, replica, snapshot, aborted::complete, onRelease);
+    }
+
+    @Override
+    public Map<String, String> open(Consumer<String> abort) throws IOException {
+        var _ = aborted.thenAccept(abort);
+        held.refuseWithoutRoom();
+        snapshot.prepare(
+                settings.disksDir()
+                        .resolve(
+                                "%s.%s.old"
+                                        .formatted(replica.right().vm(), replica.right().epoch())));
+        exclusive.run(snapshot::take);
+        snapshot.show();
+        var spec = replica.manifest().spec();
+        return spec.mirroredDisks().stream()
+                .collect(
+                        Collectors.toMap(
+                                k -> spec.disks().get(k).name(),
+                                k ->
+                                        ImageSaving.address(
+                                                settings.nbdAddress(),
+                                                replica.manifest().nbdPort(),
+                                                DiskSnapshot.export(k))));
+    }
+
+    @Override
+    public void requireUnchanged() {
+        // Reading a broken snapshot fails by itself.
+    }
+
+    @Override
+    public void release() {
+        held.end();
+    }
+}

@@ -1,0 +1,76 @@
+package dev.belay.qemu.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.model.ServerName;
+import dev.belay.model.StoredBackup;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class BackupTargetTest {
+    private static final ServerName ALPHA = new ServerName("alpha");
+    private static final ServerName BRAVO = new ServerName("bravo");
+    private static final BackupTarget.Mount ROOT = new BackupTarget.Mount("/", "ext4 /dev/sda1");
+    private static final BackupTarget.Mount OTHER =
+            new BackupTarget.Mount("/backup", "ext4 /dev/sdc1");
+
+    @TempDir private Path target;
+
+    private void check(BackupTarget.Mount now, ServerName server) {
+        BackupTarget.requireSame(
+                target,
+                now,
+                server,
+                List.of(
+                        new StoredBackup(
+                                ALPHA, target + "/last", "/backup", "ext4 /dev/sdb1", List.of())));
+    }
+
+    @Test
+    void theInnermostMountHoldsAPath() {
+        var lines =
+                List.of(
+                        "30 20 0:40 / /my\\040backup rw - autofs systemd-1 rw",
+                        "20 1 8:1 / / rw shared:1 - ext4 /dev/sda1 rw",
+                        "31 30 0:41 /vms /my\\040backup rw - nfs4 nas:/b rw",
+                        "- odd");
+        assertThat(BackupTarget.Mount.of(Path.of("/my backup/x"), lines))
+                .isEqualTo(new BackupTarget.Mount("/my backup", "nfs4 nas:/b[/vms]"));
+        assertThat(BackupTarget.Mount.of(Path.of("/my backups"), lines)).isEqualTo(ROOT);
+    }
+
+    @Test
+    void anUnmountedTargetIsRefusedAlsoByAServerThatNeverUsedIt() {
+        for (var server : List.of(ALPHA, BRAVO)) {
+            assertThatThrownBy(() -> check(ROOT, server))
+                    .hasMessageContainingAll("not mounted", "/dev/sdb1", "--accept-mount");
+        }
+    }
+
+    @Test
+    void anotherDeviceIsFineOnAnotherServerOrIfItHasTheLastBackup() throws IOException {
+        assertThatThrownBy(() -> check(OTHER, ALPHA)).hasMessageContaining("/dev/sdc1");
+        assertThatCode(() -> check(OTHER, BRAVO)).doesNotThrowAnyException();
+        Files.createDirectory(target.resolve("last"));
+        assertThatCode(() -> check(OTHER, ALPHA)).doesNotThrowAnyException();
+    }
+
+    @Test
+    void aStoppedVmsDiskMustNotChangeWhileItIsRead() throws IOException {
+        var disk = Files.writeString(target.resolve("root.raw"), "old");
+        var source = new OfflineSource(Map.of("root", disk), () -> {});
+        source.requireUnchanged();
+        await().untilAsserted(() -> {
+            Files.writeString(disk, "new");
+            assertThatThrownBy(source::requireUnchanged).hasMessageContaining("was started");
+        });
+    }
+}
