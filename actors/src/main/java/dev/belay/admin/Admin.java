@@ -2,6 +2,7 @@ package dev.belay.admin;
 
 import dev.belay.cluster.DurationTally;
 import dev.belay.cluster.JournalFeed;
+import dev.belay.cluster.NodeReport;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AccessInput;
@@ -21,6 +22,7 @@ import dev.belay.decision.cluster.Images;
 import dev.belay.decision.cluster.Outlook;
 import dev.belay.decision.cluster.Roster;
 import dev.belay.decision.cluster.RosterInput;
+import dev.belay.decision.overview.Concern;
 import dev.belay.decision.overview.Drill;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
@@ -247,6 +249,12 @@ public interface Admin {
 
     /** Which backups Belay makes by itself, and how the last ones went. */
     BackupPlans backupPlans();
+
+    /** Returns what a node last reported about itself. */
+    NodeReport report(ServerName node);
+
+    /** Returns the tokens that expire soon or have expired. */
+    List<Concern> expiringTokens();
 
     /** Sends a test to all whom this node alerts. An empty list: there is nobody. */
     CompletionStage<List<Delivery>> testAlerts();

@@ -3,7 +3,7 @@ package dev.belay.admin;
 /**
  * What became of a message.
  *
- * @param way by which it went: {@code command}, {@code webhook} or {@code mail}
+ * @param way by which it went: {@code command}, {@code webhook}, {@code heartbeat} or {@code mail}
  * @param fault why it did not arrive; empty: it did, as far as can be seen
  * @param said what whoever took it said to that; empty: nothing
  */

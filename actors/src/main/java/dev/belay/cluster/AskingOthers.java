@@ -43,7 +43,8 @@ final class AskingOthers {
             connection.setTcpNoDelay(true);
             connection.setSoTimeout(ANSWER_MILLIS);
             connection.getOutputStream().write((question + "\n").getBytes(ASCII));
-            return String.valueOf(Lifeline.readLine(Lifeline.reader(connection)));
+            return String.valueOf(
+                    Lifeline.readLine(Lifeline.reader(connection), NodeReport.MAX_LENGTH));
         }
     }
 }

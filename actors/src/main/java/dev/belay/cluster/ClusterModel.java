@@ -25,6 +25,8 @@ import dev.belay.decision.cluster.Images;
 import dev.belay.decision.cluster.Roster;
 import dev.belay.decision.cluster.RosterEvent;
 import dev.belay.decision.cluster.RosterLife;
+import dev.belay.decision.overview.Concern;
+import dev.belay.decision.overview.Expiry;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerHistory;
 import dev.belay.decision.server.ServerState;
@@ -41,6 +43,7 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -52,6 +55,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -97,6 +101,7 @@ public final class ClusterModel implements AutoCloseable {
     private volatile ClusterState cluster = ClusterState.NEW;
     private volatile Roster roster = Roster.NEW;
     private volatile Accounts accounts = Accounts.NEW;
+    private volatile Map<Accounts.Token, Expiry> tokenLifetimes = Map.of();
     private volatile Encryption encryption = Encryption.NEW;
     private volatile Images images = Images.NEW;
     private volatile DrillPlan drills = DrillPlan.NEW;
@@ -203,7 +208,25 @@ public final class ClusterModel implements AutoCloseable {
                     countDisarming(event);
                 }
                 case RosterEvent event -> roster = RosterLife.apply(roster, event);
-                case AccessEvent event -> accounts = AccessLife.apply(accounts, event);
+                case AccessEvent event -> {
+                    var before = accounts.tokens();
+                    accounts = AccessLife.apply(accounts, event);
+                    if (!accounts.tokens().equals(before)) {
+                        var known = tokenLifetimes;
+                        tokenLifetimes =
+                                accounts.tokens().stream()
+                                        .collect(
+                                                Collectors.toUnmodifiableMap(
+                                                        token -> token,
+                                                        token ->
+                                                                known.getOrDefault(
+                                                                        token,
+                                                                        new Expiry(
+                                                                                event.at(),
+                                                                                token.pass()
+                                                                                        .end()))));
+                    }
+                }
                 case Asked _ -> {} // What came of it follows.
                 case EncryptionEvent event -> encryption = EncryptionLife.apply(encryption, event);
                 case ImageEvent event -> images = ImageLife.apply(images, event);
@@ -368,6 +391,13 @@ public final class ClusterModel implements AutoCloseable {
     /** Tells who may ask the cluster for something. */
     public Accounts accounts() {
         return accounts;
+    }
+
+    public List<Concern> expiringTokens(Instant now) {
+        return tokenLifetimes.entrySet().stream()
+                .flatMap(token ->
+                        token.getValue().ofToken(token.getKey().pass().name(), now).stream())
+                .toList();
     }
 
     /** Whether nodes speak encrypted, and by whose keys. */

@@ -40,6 +40,7 @@ import org.slf4j.LoggerFactory;
  *  belay/1 time                            belay/1 time CLOCK_MS DISARMING LEFT_MS
  *  belay/1 endpoint                        belay/1 endpoint OPEN | GUARDED
  *  belay/1 leaving                         belay/1 leaving YES | NO
+ *  belay/1 report                          belay/1 report FIELD … (see NodeReport)
  *  belay/1 remember VERSION                (the same; the cluster is about to get that version)
  *  belay/1 qemus                           belay/1 qemus USABLE,… RUNNING,…
  *  belay/1 qemu VM EPOCH                   belay/1 qemu BUILD
@@ -141,6 +142,7 @@ public final class Lifeline implements AutoCloseable {
     private volatile LongConsumer removed = _ -> {};
     private volatile boolean openToAll;
     private volatile boolean leaving;
+    private volatile Supplier<NodeReport> report = () -> NodeReport.EMPTY;
     private volatile IntConsumer rise = _ -> {};
     private volatile @Nullable QemuBuilds qemus;
 
@@ -210,6 +212,10 @@ public final class Lifeline implements AutoCloseable {
         leaving = true;
     }
 
+    public void reportIs(Supplier<NodeReport> own) {
+        report = own;
+    }
+
     public int port() {
         return socket.getLocalPort();
     }
@@ -274,6 +280,9 @@ public final class Lifeline implements AutoCloseable {
         }
         if (line.equals(ASK_ENDPOINT)) {
             return openToAll ? OPEN : GUARDED;
+        }
+        if (line.equals(NodeReport.ASK)) {
+            return report.get().line();
         }
         if (line.equals(ASK_LEAVING)) {
             return leaving ? LEAVING : ASK_LEAVING + " NO";
@@ -346,14 +355,18 @@ public final class Lifeline implements AutoCloseable {
 
     /** Null at the end; a line that is too long is an error, so that nobody fills our memory. */
     static @Nullable String readLine(BufferedReader in) throws IOException {
+        return readLine(in, LONGEST_LINE);
+    }
+
+    static @Nullable String readLine(BufferedReader in, int limit) throws IOException {
         var line = new StringBuilder();
         int next;
         while ((next = in.read()) != '\n') {
             if (next < 0) {
                 return null;
             }
-            if (line.length() == LONGEST_LINE) {
-                throw new IOException("a line of more than " + LONGEST_LINE + " characters");
+            if (line.length() == limit) {
+                throw new IOException("a line of more than " + limit + " characters");
             }
             line.append((char) next);
         }

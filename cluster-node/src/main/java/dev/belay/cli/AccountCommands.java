@@ -189,7 +189,8 @@ final class AccountCommands {
                                         "name",
                                         "role",
                                         "vms",
-                                        "end"));
+                                        "end",
+                                        "expired"));
             });
         }
 

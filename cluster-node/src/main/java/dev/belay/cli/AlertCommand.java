@@ -44,8 +44,8 @@ final class AlertCommand {
                     .valueStream()
                     .anyMatch(way -> !way.path("fault").asText().isEmpty())) {
                 throw new CliException(
-                        "Not every way works.",
-                        "Mend it on all nodes: any of them may have to tell you.");
+                        "An alert channel failed.",
+                        "Fix it on all nodes: any of them may have to send an alert. If a webhook refuses the content, set belay.alerts.webhook-format.");
             }
         });
     }

@@ -65,10 +65,14 @@ final class AccessResource {
      */
     record LoginView(String from, Instant end) {}
 
-    record TokenView(String name, Role role, List<String> vms, Instant end) {
+    record TokenView(String name, Role role, List<String> vms, Instant end, boolean expired) {
         private static TokenView of(Accounts.Token token) {
             return new TokenView(
-                    token.pass().name(), token.may().role(), token.may().vms(), token.pass().end());
+                    token.pass().name(),
+                    token.may().role(),
+                    token.may().vms(),
+                    token.pass().end(),
+                    !token.pass().end().isAfter(Instant.now()));
         }
     }
 
@@ -251,6 +255,10 @@ final class AccessResource {
                     case UNSUPPORTED -> Code.UNSUPPORTED;
                 },
                 Carrier.sentence(refused.message()) + VmResource.UNCHANGED,
-                "See those that there are: belay user list, belay token list.");
+                switch (refused.reason()) {
+                    case NOT_FOUND, EXISTS ->
+                            "List the existing ones: belay user list, belay token list.";
+                    case CONFLICT, UNSUPPORTED -> "Fix that, then repeat the request.";
+                });
     }
 }

@@ -17,12 +17,13 @@ public final class AlertText {
 
     /**
      * The concern as the API shows it, with {@code over} and a {@code text} for chat programs. The
-     * same message has the same {@code begun}, and so has the one that it is mended.
+     * same message has the same {@code begun}, and so has the one that it is over.
      */
     public static String json(Alert alert) {
         var fields = Json.MAPPER.createObjectNode();
         fields.put("text", title(alert) + "\n" + plain(alert));
         fields.put("over", alert.over());
+        fields.put("occasion", alert.occasion().name());
         fields.put("begun", alert.begun().toString());
         fields.set("concern", Json.MAPPER.valueToTree(alert.concern()));
         return Json.text(fields);
@@ -42,7 +43,10 @@ public final class AlertText {
     public static String plain(Alert alert) {
         var concern = alert.concern();
         return alert.over()
-                ? "This is over: %s".formatted(PlainText.marked(concern.why()))
+                ? (alert.occasion() == Alert.Occasion.CLOSED
+                                ? "Not fixed, but its VM, node or schedule was stopped or removed. It was: "
+                                : "This is over: ")
+                        + PlainText.marked(concern.why())
                 : Stream.of(
                                 PlainText.marked(concern.why()),
                                 labelled("What to do", PlainText.marked(concern.todo())),

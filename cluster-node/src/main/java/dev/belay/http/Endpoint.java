@@ -85,4 +85,15 @@ public record Endpoint(
     public String scheme() {
         return tls.isPresent() ? "https" : "http";
     }
+
+    /** Returns where other machines reach the console; empty if they cannot. */
+    public Optional<String> consoleUrl(String nodeHost, boolean hasAccounts) {
+        if (isLoopback()) {
+            return outsideUrl().filter(_ -> hasAccounts);
+        }
+        var host = address.contains(":") ? "[" + address + "]" : address;
+        return Optional.of(
+                "%s://%s:%d"
+                        .formatted(scheme(), address.matches("[0.:]+") ? nodeHost : host, port));
+    }
 }

@@ -37,7 +37,7 @@ final class OverviewResource {
     /**
      * @param whole what Belay itself sees, as forecasts need all VMs
      */
-    private record Drawn(Seen whole, Seen seen, OverviewView overview) {}
+    private record Drawn(Seen whole, Seen seen, List<String> urls, OverviewView overview) {}
 
     OverviewResource(Admin admin, Clock clock) {
         this.admin = admin;
@@ -49,10 +49,14 @@ final class OverviewResource {
         var caller = Caller.of(request);
         var whole = SeenCluster.by(admin);
         var seen = caller.may().isForAllVms() ? whole : SeenCluster.by(admin, caller);
+        var urls = admin.nodes().stream().map(this::url).toList();
         var drawn =
-                last.filter(before -> before.whole().equals(whole) && before.seen().equals(seen))
-                        .orElseGet(
-                                () -> new Drawn(whole, seen, draw(whole, seen, caller::mayAskFor)));
+                last.filter(before ->
+                                before.whole().equals(whole)
+                                        && before.seen().equals(seen)
+                                        && before.urls().equals(urls))
+                        .orElseGet(() ->
+                                new Drawn(whole, seen, urls, draw(whole, seen, caller::mayAskFor)));
         last = Optional.of(drawn);
         return answer(seen, drawn.overview());
     }
@@ -126,16 +130,20 @@ final class OverviewResource {
                 .map(one -> dies(one, seen).only(theirs).inShort());
     }
 
-    private static NodeLine line(NodeInfo node, Optional<String> ifItDies) {
+    private NodeLine line(NodeInfo node, Optional<String> ifItDies) {
         var live = node.server().flatMap(ServerState::live).filter(_ -> node.reachable());
         return new NodeLine(
                 node.name(),
                 node.role(),
                 node.state(),
-                node.api(),
+                url(node),
                 live.map(server -> server.server().memoryMiB()),
                 live.map(ServerState.Live::freeMiB),
                 node.vms().size(),
                 ifItDies);
+    }
+
+    private String url(NodeInfo node) {
+        return node.api().isEmpty() ? admin.report(node.name()).console() : node.api();
     }
 }

@@ -1,5 +1,6 @@
 package dev.belay.http;
 
+import dev.belay.decision.overview.Expiry;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.nio.file.Files;
@@ -29,10 +30,12 @@ import org.bouncycastle.asn1.x500.X500Name;
 import org.bouncycastle.asn1.x500.X500NameBuilder;
 import org.bouncycastle.asn1.x500.style.BCStyle;
 import org.bouncycastle.asn1.x509.AlgorithmIdentifier;
+import org.bouncycastle.asn1.x509.ExtendedKeyUsage;
 import org.bouncycastle.asn1.x509.Extension;
 import org.bouncycastle.asn1.x509.ExtensionsGenerator;
 import org.bouncycastle.asn1.x509.GeneralName;
 import org.bouncycastle.asn1.x509.GeneralNames;
+import org.bouncycastle.asn1.x509.KeyPurposeId;
 import org.bouncycastle.asn1.x509.SubjectPublicKeyInfo;
 import org.bouncycastle.asn1.x509.Time;
 import org.bouncycastle.asn1.x509.V3TBSCertificateGenerator;
@@ -61,9 +64,11 @@ public final class OwnCertificate {
 
     private final KeyStore store;
     private final Fingerprint fingerprint;
+    private final Expiry validity;
 
     private OwnCertificate(KeyStore store) throws GeneralSecurityException {
         this.store = store;
+        this.validity = ServerCertificate.validity(store.getCertificate(ENTRY));
         this.fingerprint = Fingerprint.of(store.getCertificate(ENTRY));
     }
 
@@ -168,6 +173,10 @@ public final class OwnCertificate {
                                             : GeneralName.dNSName,
                                     address)
                         }));
+        extensions.addExtension(
+                Extension.extendedKeyUsage,
+                false,
+                new ExtendedKeyUsage(KeyPurposeId.id_kp_serverAuth));
         content.setExtensions(extensions.generate());
         var signed = content.generateTBSCertificate();
 
@@ -199,5 +208,9 @@ public final class OwnCertificate {
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException("Java cannot show a certificate of its own making", e);
         }
+    }
+
+    public Expiry validity() {
+        return validity;
     }
 }

@@ -5,6 +5,7 @@ import dev.belay.admin.Admin.NodeInfo;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.Disarming;
 import dev.belay.decision.cluster.DrillPlan;
+import dev.belay.decision.overview.Concern;
 import dev.belay.decision.overview.Seen;
 import dev.belay.decision.overview.SeenNode;
 import dev.belay.decision.overview.SeenNode.Standing;
@@ -12,8 +13,10 @@ import dev.belay.decision.server.ServerState;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** What this node sees of the whole cluster, for those who sum it up. */
 public final class SeenCluster {
@@ -29,10 +32,11 @@ public final class SeenCluster {
      */
     static Seen by(Admin admin, Caller caller) {
         var view = seen(admin.view(), caller);
+        var nodes = admin.nodes();
         return new Seen(
                 view,
                 admin.vms().stream().filter(vm -> caller.mayAskFor(vm.vm().spec().name())).toList(),
-                admin.nodes().stream()
+                nodes.stream()
                         .sorted(Comparator.comparing(node -> node.name().value()))
                         .map(node ->
                                 node(
@@ -47,7 +51,16 @@ public final class SeenCluster {
                 admin.backupPlans().all().stream()
                         .filter(plan ->
                                 caller.mayAskFor(plan.vm()) && plan.needsSomebody(Instant.now()))
-                        .toList());
+                        .toList(),
+                caller.may().isForAllVms() ? notices(admin, nodes) : List.of());
+    }
+
+    private static List<Concern> notices(Admin admin, List<NodeInfo> nodes) {
+        return Stream.concat(
+                        admin.expiringTokens().stream(),
+                        nodes.stream()
+                                .flatMap(node -> admin.report(node.name()).problems().stream()))
+                .toList();
     }
 
     private static ClusterView seen(ClusterView view, Caller caller) {

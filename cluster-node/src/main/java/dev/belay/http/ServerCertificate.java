@@ -1,5 +1,6 @@
 package dev.belay.http;
 
+import dev.belay.decision.overview.Expiry;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -12,7 +13,9 @@ import java.security.PublicKey;
 import java.security.Signature;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
+import java.security.cert.X509Certificate;
 import java.security.spec.PKCS8EncodedKeySpec;
+import java.util.Optional;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import org.apache.pekko.pki.pem.DERPrivateKeyLoader;
@@ -58,6 +61,22 @@ public final class ServerCertificate {
         var context = SSLContext.getInstance("TLS");
         context.init(keys.getKeyManagers(), null, null);
         return context;
+    }
+
+    /**
+     * Returns the validity period of the first certificate in a file; empty if it cannot be read.
+     */
+    public static Optional<Expiry> validity(Path file) {
+        try {
+            return Optional.of(validity(chain(file)[0]));
+        } catch (IOException | IllegalArgumentException _) {
+            return Optional.empty();
+        }
+    }
+
+    static Expiry validity(Certificate certificate) {
+        var x509 = (X509Certificate) certificate;
+        return new Expiry(x509.getNotBefore().toInstant(), x509.getNotAfter().toInstant());
     }
 
     private static Certificate[] chain(Path file) throws IOException {

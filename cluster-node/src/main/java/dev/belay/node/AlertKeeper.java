@@ -7,14 +7,26 @@ import dev.belay.decision.overview.Alerts;
 import dev.belay.decision.overview.Concern;
 import dev.belay.decision.overview.Concern.Kind;
 import dev.belay.decision.overview.Concern.Urgency;
+import dev.belay.decision.overview.Resolution;
+import dev.belay.decision.overview.Seen;
 import dev.belay.decision.overview.Status;
+import dev.belay.http.AlertText;
 import dev.belay.http.SeenCluster;
 import dev.belay.model.ServerName;
+import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Looks each second what concerns people, and tells them if this node is the one that speaks: the
@@ -24,46 +36,155 @@ final class AlertKeeper {
     /** A node that has found no majority for so long tells what it sees. */
     private static final Duration ALONE = Duration.ofMinutes(1);
 
+    private static final Duration HEARTBEAT = Duration.ofMinutes(1);
+    private static final Logger LOG = LoggerFactory.getLogger(AlertKeeper.class);
+
     private final Admin admin;
     private final ServerName self;
     private final BooleanSupplier leads;
     private final Clock clock;
-    private final AlertWays ways;
-    private final EachSecond looks;
+    private final DeliveredAlerts delivered;
+    private final List<AlertOutbox> outboxes;
+    private final List<AlertChannel> channels = new ArrayList<>();
+    private final List<EachSecond> threads = new ArrayList<>();
     private final long begun = System.nanoTime();
     private boolean knows; // Of the thread only.
-    private Alerts alerts = Alerts.NONE; // Of the thread only.
+    private volatile Alerts alerts;
 
-    AlertKeeper(Admin admin, ServerName self, BooleanSupplier leads, Clock clock, AlertWays ways) {
+    /**
+     * @param heartbeat a URL; may be empty
+     */
+    AlertKeeper(
+            Admin admin,
+            ServerName self,
+            BooleanSupplier leads,
+            Clock clock,
+            AlertWays ways,
+            String heartbeat,
+            Path dataDir) {
         this.admin = admin;
         this.self = self;
         this.leads = leads;
         this.clock = clock;
-        this.ways = ways;
-        this.looks = new EachSecond("alerts", "see whom to alert", this::look);
-    }
-
-    /** Does nothing where nobody wants to be told. */
-    void start() {
-        if (!ways.areNone()) {
-            looks.start();
+        delivered = new DeliveredAlerts(dataDir);
+        alerts = new Alerts(Map.of(), delivered.read());
+        outboxes =
+                ways.all().stream()
+                        .map(way ->
+                                new AlertOutbox(
+                                        way,
+                                        () ->
+                                                trial(
+                                                        "Sending by %s from %s had failed, and works again."
+                                                                .formatted(way.name(), self)),
+                                        System::nanoTime))
+                        .toList();
+        channels.addAll(outboxes);
+        BooleanSupplier hasQuorum = () -> leads.getAsBoolean() && admin.isCurrent();
+        if (ways.webhook().isMonitor()) {
+            channels.add(
+                    new SignOfLife(
+                            "webhook",
+                            () -> ways.webhook().state(alerts.open()),
+                            () -> hasQuorum.getAsBoolean() && alerts.earlier().isEmpty(),
+                            HEARTBEAT));
+        }
+        if (!heartbeat.isEmpty()) {
+            channels.add(
+                    new SignOfLife(
+                            "heartbeat",
+                            () -> WebCall.Payload.get(heartbeat),
+                            hasQuorum,
+                            HEARTBEAT));
+        }
+        channels.forEach(channel ->
+                threads.add(new EachSecond("alert-channel", "send alerts", channel::work)));
+        if (!channels.isEmpty()) {
+            threads.add(new EachSecond("alerts", "see whom to alert", this::look));
         }
     }
 
+    void start() {
+        threads.forEach(EachSecond::start);
+    }
+
     void close() {
-        looks.close();
+        threads.forEach(EachSecond::close);
     }
 
     private void look() {
         if (!knows) {
-            // Until it has read the journal, all that it finds would look new or mended.
+            // Until it has read the journal, all that it finds would look new or resolved.
             knows = admin.isCurrent() || System.nanoTime() - begun > ALONE.toNanos();
             return;
         }
-        var concerns = Status.of(SeenCluster.by(admin)).concerns();
-        var step = alerts.look(concerns, clock.instant(), speaks());
+        var seen = SeenCluster.by(admin);
+        var concerns = Status.of(seen).concerns();
+        var step =
+                alerts.look(
+                        concerns,
+                        new Resolution(seen, admin.backupPlans(), admin.drillPlan())::of,
+                        clock.instant(),
+                        duty(seen));
         alerts = step.next();
-        step.messages().forEach(ways::send);
+        for (var alert : step.messages()) {
+            LOG.warn("alert: {}", alert.title());
+            // A channel cannot report its own failure.
+            outboxes.stream()
+                    .filter(outbox ->
+                            alert.over()
+                                    || outbox.failure()
+                                            .filter(failure ->
+                                                    id(failure).equals(alert.concern().id()))
+                                            .isEmpty())
+                    .forEach(outbox -> outbox.add(alert));
+        }
+        outboxes.forEach(outbox -> outbox.retain(alerts.tracked()));
+        var pending = undelivered();
+        delivered.write(
+                alerts.open().stream()
+                        .filter(alert -> !pending.contains(alert.concern().id()))
+                        .toList());
+    }
+
+    Set<String> undelivered() {
+        return outboxes.stream()
+                .flatMap(outbox -> outbox.pending().stream())
+                .collect(Collectors.toSet());
+    }
+
+    /** Returns a problem for each kind of channel whose last attempt failed. */
+    List<Concern> problems() {
+        var found = new TreeMap<String, Concern>();
+        channels.stream()
+                .flatMap(channel -> channel.failure().stream())
+                .forEach(failure ->
+                        found.putIfAbsent(
+                                id(failure),
+                                Concern.notice(
+                                        id(failure),
+                                        Kind.ALERTS,
+                                        "The alert channel '%s' fails on %s"
+                                                .formatted(failure.way(), self),
+                                        "Belay keeps retrying. The last attempt: "
+                                                + AlertText.line(failure.fault()),
+                                        "Fix the receiver, or belay.alerts in belay.conf. Then, on %s: belay alert test"
+                                                .formatted(self))));
+        return List.copyOf(found.values());
+    }
+
+    private String id(Delivery failure) {
+        return "alerts/%s/%s".formatted(self, failure.way());
+    }
+
+    private Alerts.Duty duty(Seen seen) {
+        if (speaks()) {
+            return Alerts.Duty.SENDS;
+        }
+        return seen.nodes().stream()
+                        .anyMatch(node -> admin.report(node.name()).hasUndeliveredAlerts())
+                ? Alerts.Duty.STANDS_BY
+                : Alerts.Duty.FOLLOWS;
     }
 
     private boolean speaks() {
@@ -77,22 +198,32 @@ final class AlertKeeper {
                         .isPresent();
     }
 
-    /** Sends a message that says that nothing is wrong. Waits for what becomes of it. */
+    /** Tries all channels at the same time, and waits for the results. */
     List<Delivery> test() {
+        var alert = trial("Somebody asked for it on %s. Nothing is wrong.".formatted(self));
+        var tries =
+                channels.stream()
+                        .map(channel ->
+                                CompletableFuture.supplyAsync(
+                                        () -> channel.test(alert), Thread::startVirtualThread))
+                        .toList();
+        return tries.stream().map(CompletableFuture::join).toList();
+    }
+
+    private Alert trial(String why) {
         var now = clock.instant();
-        return ways.tryAll(
-                new Alert(
-                        false,
-                        new Concern(
-                                "test",
-                                Kind.ACCESS,
-                                Urgency.NONE,
-                                Optional.of(now),
-                                "A test of Belay's alerts",
-                                "Somebody asked for it on %s. Nothing is wrong.".formatted(self),
-                                "",
-                                List.of(),
-                                List.of()),
-                        now));
+        return new Alert(
+                Alert.Occasion.OPENED,
+                new Concern(
+                        "test",
+                        Kind.ACCESS,
+                        Urgency.NONE,
+                        Optional.of(now),
+                        "A test of Belay's alerts",
+                        why,
+                        "",
+                        List.of(),
+                        List.of()),
+                now);
     }
 }

@@ -211,16 +211,16 @@ final class AlertMail {
 
     private MimeMessage message(Session session, Alert alert)
             throws MessagingException, IOException {
-        var message = new Named(session, id(alert, alert.over()));
+        var message = new Named(session, id(alert, suffix(alert)));
         message.setFrom(new InternetAddress(account.from(), "Belay"));
         message.setRecipients(RecipientType.TO, String.join(",", account.to()));
         message.setSubject(AlertText.title(alert), StandardCharsets.UTF_8.name());
         message.setSentDate(Date.from(Instant.now()));
         // Who is on holiday does not answer.
         message.setHeader("Auto-Submitted", "auto-generated");
-        if (alert.over()) {
-            message.setHeader("In-Reply-To", id(alert, false));
-            message.setHeader("References", id(alert, false));
+        if (alert.occasion() != Alert.Occasion.OPENED) {
+            message.setHeader("In-Reply-To", id(alert, "begun"));
+            message.setHeader("References", id(alert, "begun"));
         }
         message.setDataHandler(
                 new DataHandler(
@@ -230,14 +230,25 @@ final class AlertMail {
         return message;
     }
 
+    private static String suffix(Alert alert) {
+        return switch (alert.occasion()) {
+            case OPENED -> "begun";
+            case WORSENED ->
+                    "worse-"
+                            + Integer.toHexString(
+                                    (alert.title() + AlertText.plain(alert)).hashCode());
+            case RESOLVED, CLOSED -> "over";
+        };
+    }
+
     /** The same for the same message, whoever sends it: mail programs then show it once. */
-    private String id(Alert alert, boolean over) {
+    private String id(Alert alert, String suffix) {
         var cause =
                 String.join("\n", cluster.get(), alert.concern().id(), alert.begun().toString());
         return "<%s.%s@%s>"
                 .formatted(
                         UUID.nameUUIDFromBytes(cause.getBytes(StandardCharsets.UTF_8)),
-                        over ? "over" : "begun",
+                        suffix,
                         account.from().substring(account.from().indexOf('@') + 1));
     }
 

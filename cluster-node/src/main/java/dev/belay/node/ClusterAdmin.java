@@ -16,6 +16,7 @@ import dev.belay.cluster.JournalFeed;
 import dev.belay.cluster.LeaseKeeper;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
+import dev.belay.cluster.NodeReport;
 import dev.belay.cluster.OpenEndpoints;
 import dev.belay.cluster.TimeOfOthers;
 import dev.belay.decision.Decision.Reason;
@@ -40,6 +41,7 @@ import dev.belay.decision.cluster.Roster;
 import dev.belay.decision.cluster.RosterInput;
 import dev.belay.decision.cluster.RosterLife;
 import dev.belay.decision.cluster.Votes;
+import dev.belay.decision.overview.Concern;
 import dev.belay.decision.overview.Drill;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
@@ -127,6 +129,7 @@ final class ClusterAdmin implements Admin {
     private final VmRegister register;
     private final Consoles consoles;
     private volatile Supplier<List<Delivery>> alertTest = List::of;
+    private volatile Function<ServerName, NodeReport> reports = _ -> NodeReport.EMPTY;
     private volatile Optional<DrillKeeper> drills = Optional.empty();
 
     ClusterAdmin(
@@ -693,8 +696,19 @@ final class ClusterAdmin implements Admin {
     }
 
     /** Whoever sends alerts needs this object first. */
-    void alertsAre(Supplier<List<Delivery>> test) {
+    void alertsAre(Supplier<List<Delivery>> test, Function<ServerName, NodeReport> known) {
         alertTest = test;
+        reports = known;
+    }
+
+    @Override
+    public NodeReport report(ServerName node) {
+        return reports.apply(node);
+    }
+
+    @Override
+    public List<Concern> expiringTokens() {
+        return model.expiringTokens(Instant.now());
     }
 
     @Override

@@ -81,8 +81,6 @@ public final class RunningNode {
 
     private static final Duration MOMENT = Duration.ofMillis(100);
 
-    private static final Duration SIGNS_OF_LIFE = Duration.ofMinutes(1);
-
     /** How often the journal is asked for its beginning while a cluster forms. */
     private static final Duration FORMING = Duration.ofMillis(500);
 
@@ -483,30 +481,8 @@ public final class RunningNode {
                         versions,
                         accounts,
                         settings.roster().isPresent());
-        var alerts =
-                new AlertKeeper(
-                        admin,
-                        settings.self().name(),
-                        journal::isLeader,
-                        Clock.systemUTC(),
-                        new AlertWays(
-                                settings.text("alerts.command"),
-                                settings.text("alerts.webhook"),
-                                settings.mail()
-                                        .map(account ->
-                                                new AlertMail(
-                                                        account,
-                                                        HostAddress.inGreetings(
-                                                                settings.self().address()),
-                                                        () -> firstNode(settings)))));
-        admin.alertsAre(alerts::test);
-        var sign =
-                new SignOfLife(
-                        settings.text("alerts.heartbeat-url"),
-                        () -> journal.isLeader() && admin.isCurrent(),
-                        SIGNS_OF_LIFE);
-        sign.start();
-        system.getWhenTerminated().whenComplete((_, _) -> sign.close());
+        var named = OuterEndpoint.named(settings);
+        var alerts = Monitoring.of(settings, admin, journal::isLeader, lifeline, named);
         system.getWhenTerminated().whenComplete((_, _) -> alerts.close());
         var drills =
                 new DrillKeeper(
@@ -527,7 +503,7 @@ public final class RunningNode {
         var backups = new DailyBackups(admin, journal::isLeader, system, Clock.systemUTC());
         backups.start();
         system.getWhenTerminated().whenComplete((_, _) -> backups.close());
-        var named = OuterEndpoint.named(settings);
+
         var endpoint =
                 settings.roster()
                         .flatMap(_ -> letOthersJoin(settings, system, admin))
@@ -543,14 +519,6 @@ public final class RunningNode {
         agentWatch.start();
         alerts.start();
         return new RunningNode(system, wiring);
-    }
-
-    /** Tells this cluster from others, whose nodes have other addresses. */
-    private static String firstNode(NodeSettings settings) {
-        return settings.directory().nodes().stream()
-                .map(node -> node.name() + " " + node.address())
-                .min(String::compareTo)
-                .orElseThrow();
     }
 
     /** Those who follow the journal's list of nodes, if it has one. */

@@ -1,91 +1,81 @@
 package dev.belay.node;
 
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse.BodyHandlers;
+import dev.belay.admin.Delivery;
+import dev.belay.decision.overview.Alert;
 import java.time.Duration;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Calls an address each minute while this node leads the journal. A service elsewhere then notices
- * when no node is left that could alert anybody, or none that hears a majority.
+ * Calls a URL each minute while this node leads the journal, so that an outside service notices
+ * when no node can send alerts.
  */
-final class SignOfLife implements AutoCloseable {
+final class SignOfLife implements AlertChannel {
     private static final Logger LOG = LoggerFactory.getLogger(SignOfLife.class);
-    private static final Duration LIMIT = Duration.ofSeconds(20);
 
-    private final String url;
+    private final String name;
+    private final Supplier<WebCall.Payload> payload;
     private final BooleanSupplier leads;
     private final Duration interval;
-    private final EachSecond looks =
-            new EachSecond("sign-of-life", "give a sign of life", this::look);
+    private volatile Optional<Delivery> failure = Optional.empty();
 
-    // Of the thread only.
-    private long called;
-    private boolean hasCalled;
-    private boolean failedBefore;
+    // Only the channel's thread uses these.
+    private long calledAt;
+    private Optional<WebCall.Payload> last = Optional.empty();
 
     /**
-     * @param url empty: nobody is called
+     * @param payload is sent at once when it changes
      */
-    SignOfLife(String url, BooleanSupplier leads, Duration interval) {
-        this.url = url;
+    SignOfLife(
+            String name,
+            Supplier<WebCall.Payload> payload,
+            BooleanSupplier leads,
+            Duration interval) {
+        this.name = name;
+        this.payload = payload;
         this.leads = leads;
         this.interval = interval;
     }
 
-    void start() {
-        if (!url.isEmpty()) {
-            looks.start();
+    @Override
+    public void work() {
+        if (!leads.getAsBoolean()) {
+            // Retrying from here could hide that the leader is silent.
+            failure = Optional.empty();
+            return;
+        }
+        var next = Optional.of(payload.get());
+        if (!next.equals(last) || System.nanoTime() - calledAt >= interval.toNanos()) {
+            calledAt = System.nanoTime();
+            last = next;
+            var _ = call();
         }
     }
 
     @Override
-    public void close() {
-        looks.close();
+    public Delivery test(Alert alert) {
+        return call();
     }
 
-    private void look() throws InterruptedException {
-        long now = System.nanoTime();
-        if (!leads.getAsBoolean() || (hasCalled && now - called < interval.toNanos())) {
-            return;
-        }
-        called = now;
-        hasCalled = true;
-        var fault = call();
-        if (!fault.isEmpty() && !failedBefore) {
-            LOG.warn("belay.alerts.heartbeat-url cannot be called, and is tried again: {}", fault);
-        }
-        failedBefore = !fault.isEmpty();
-    }
-
-    /** Empty: somebody answered well; otherwise what happened. */
-    private String call() throws InterruptedException {
-        var client =
-                HttpClient.newBuilder()
-                        .connectTimeout(LIMIT)
-                        .followRedirects(HttpClient.Redirect.NORMAL)
-                        .build();
+    private Delivery call() {
         try {
-            int status =
-                    client.sendAsync(
-                                    HttpRequest.newBuilder(URI.create(url)).build(),
-                                    BodyHandlers.discarding())
-                            .get(LIMIT.toMillis(), TimeUnit.MILLISECONDS)
-                            .statusCode();
-            return status / 100 == 2 ? "" : "it answered with status " + status;
-        } catch (ExecutionException e) {
-            return String.valueOf(e.getCause());
-        } catch (TimeoutException _) {
-            return "it took longer than %d s".formatted(LIMIT.toSeconds());
-        } finally {
-            client.shutdownNow();
+            var delivery = new Delivery(name, WebCall.send(payload.get()), "");
+            if (!delivery.fault().isEmpty() && failure.isEmpty()) {
+                LOG.warn("cannot call the {} URL, and will retry: {}", name, delivery.fault());
+            }
+            failure = Optional.of(delivery).filter(_ -> !delivery.fault().isEmpty());
+            return delivery;
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            return Delivery.failed(name, "it was interrupted");
         }
+    }
+
+    @Override
+    public Optional<Delivery> failure() {
+        return failure;
     }
 }

@@ -1222,7 +1222,7 @@ components:
       type: object
       required: [way, fault, said]
       properties:
-        way: {type: string, enum: [command, webhook, mail], description: 'mail has an entry for each address'}
+        way: {type: string, enum: [command, webhook, mail, heartbeat], description: 'mail has an entry for each address'}
         fault: {type: string, description: 'why it did not arrive; empty: it did, as far as can be seen'}
         said: {type: string, description: 'what the mail server answered, after the address; else empty'}
     Image:
@@ -1642,7 +1642,7 @@ components:
       required: [id, kind, urgency, since, title, why, todo, down, unprotected]
       properties:
         id: {type: string, description: the same for as long as it lasts}
-        kind: {type: string, enum: [VOTES, DISARMED, SERVER, WITNESS, COMPONENT, NETWORK, CLOCK, FENCE_AGENT, ACCESS, DRILL, BACKUP, VM]}
+        kind: {type: string, enum: [VOTES, DISARMED, SERVER, WITNESS, COMPONENT, NETWORK, CLOCK, FENCE_AGENT, ACCESS, DRILL, BACKUP, VM, ALERTS]}
         urgency: {type: string, enum: [NOW, SOON, NONE], description: 'NOW: VMs are down until somebody does something. SOON: before the next failure. NONE: it mends itself, or somebody wants it so'}
         since: {type: string, format: date-time, nullable: true, description: null when that is not known}
         title: {type: string}
@@ -1779,12 +1779,13 @@ components:
         end: {type: string, format: date-time, description: the word is worth nothing from then on}
     Token:
       type: object
-      required: [name, role, vms, end]
+      required: [name, role, vms, end, expired]
       properties:
         name: {type: string}
         role: {$ref: '#/components/schemas/Role'}
         vms: {$ref: '#/components/schemas/Vms'}
         end: {type: string, format: date-time}
+        expired: {type: boolean}
     TokenWish:
       type: object
       required: [name, role, forSeconds]

@@ -7,6 +7,7 @@ import dev.belay.cluster.Build;
 import dev.belay.cluster.ClusterVersion;
 import dev.belay.cluster.DurationTally;
 import dev.belay.cluster.JournalFeed;
+import dev.belay.cluster.NodeReport;
 import dev.belay.decision.Component;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -48,6 +49,7 @@ import dev.belay.decision.cluster.Roster;
 import dev.belay.decision.cluster.RosterEvent;
 import dev.belay.decision.cluster.RosterInput;
 import dev.belay.decision.cluster.RosterLife;
+import dev.belay.decision.overview.Concern;
 import dev.belay.decision.overview.Drill;
 import dev.belay.decision.overview.WhatIf;
 import dev.belay.decision.server.Losses;
@@ -86,6 +88,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.pekko.stream.javadsl.Flow;
@@ -922,5 +925,17 @@ public final class FakeAdmin implements Admin {
             listeners.add(listener);
             return () -> listeners.remove(listener);
         }
+    }
+
+    public final Map<ServerName, NodeReport> reports = new ConcurrentHashMap<>();
+
+    @Override
+    public NodeReport report(ServerName node) {
+        return reports.getOrDefault(node, NodeReport.EMPTY);
+    }
+
+    @Override
+    public List<Concern> expiringTokens() {
+        return List.of();
     }
 }

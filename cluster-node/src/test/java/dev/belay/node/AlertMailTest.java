@@ -6,7 +6,9 @@ import static org.awaitility.Awaitility.await;
 import dev.belay.admin.Delivery;
 import dev.belay.decision.overview.Alert;
 import dev.belay.decision.overview.Concern;
+import dev.belay.http.FakeAdmin;
 import dev.belay.http.OwnCertificate;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.node.config.MailAccount;
 import dev.belay.node.config.MailAccount.Tls;
@@ -21,9 +23,12 @@ import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
+import java.time.ZoneOffset;
 import java.util.Base64;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.net.ssl.KeyManagerFactory;
@@ -41,7 +46,7 @@ class AlertMailTest {
 
     private static Alert alert(boolean over, String title, String why) {
         return new Alert(
-                over,
+                over ? Alert.Occasion.RESOLVED : Alert.Occasion.OPENED,
                 new Concern(
                         "server/alpha",
                         Concern.Kind.SERVER,
@@ -89,7 +94,7 @@ class AlertMailTest {
                     .isNotEqualTo(mended.header("Message-ID"))
                     .isEqualTo(mended.header("In-Reply-To"));
             assertThat(first.header("Subject")).isEqualTo("Server alpha is lost");
-            assertThat(mended.header("Subject")).isEqualTo("Mended: Server alpha is lost");
+            assertThat(mended.header("Subject")).isEqualTo("Resolved: Server alpha is lost");
             assertThat(first.body())
                     .isEqualTo("It does not answer.\nWhat to do: Repair it.\nNot protected: web");
         }
@@ -139,8 +144,8 @@ class AlertMailTest {
             var account = account(server.port(), Tls.OFF, "no-more@example.org", "ops@example.org");
 
             assertThat(
-                            new AlertWays("", "", Optional.of(mail(account)))
-                                    .tryAll(alert(false, "Lost", "")))
+                            new AlertWays("", Webhook.NONE, Optional.of(mail(account)))
+                                    .all().stream().map(way -> way.test(alert(false, "Lost", ""))))
                     .satisfiesExactly(
                             refused ->
                                     assertThat(refused.fault())
@@ -231,11 +236,29 @@ class AlertMailTest {
             var account = account(server.getLocalPort(), Tls.OFF, "ops@example.org");
             var ways =
                     new AlertWays(
-                            "cat >/dev/null; echo told >" + told, "", Optional.of(mail(account)));
+                            "cat >/dev/null; echo told >" + told,
+                            Webhook.NONE,
+                            Optional.of(mail(account)));
 
-            ways.send(alert(false, "Lost", ""));
-
-            await().atMost(PATIENCE).until(() -> Files.exists(told));
+            // The fake cluster has a problem: one of its servers never joined.
+            var minutes = new AtomicLong();
+            InstantSource fast = () -> Instant.EPOCH.plusSeconds(60 * minutes.incrementAndGet());
+            var keeper =
+                    new AlertKeeper(
+                            new FakeAdmin(),
+                            new ServerName("alpha"),
+                            () -> true,
+                            fast.withZone(ZoneOffset.UTC),
+                            ways,
+                            "",
+                            folder.resolve("no-data"));
+            keeper.start();
+            try {
+                await().atMost(PATIENCE).until(() -> Files.exists(told));
+                assertThat(keeper.undelivered()).contains("server/beta");
+            } finally {
+                keeper.close();
+            }
         }
     }
 

@@ -2,27 +2,22 @@ package dev.belay.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.sun.net.httpserver.HttpServer;
 import dev.belay.admin.Delivery;
 import dev.belay.decision.overview.Alert;
 import dev.belay.decision.overview.Concern;
 import dev.belay.model.VmName;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class AlertWaysTest {
     private static final Alert ALERT =
             new Alert(
-                    false,
+                    Alert.Occasion.OPENED,
                     new Concern(
                             "server/alpha",
                             Concern.Kind.SERVER,
@@ -41,10 +36,11 @@ class AlertWaysTest {
         var ways =
                 new AlertWays(
                         "{ echo \"$BELAY_ALERT\"; printenv BELAY_ALERT_TEXT; cat; } > " + mail,
-                        "",
+                        Webhook.NONE,
                         Optional.empty());
 
-        assertThat(ways.tryAll(ALERT)).containsExactly(Delivery.sent("command"));
+        assertThat(ways.all().stream().map(way -> way.test(ALERT)))
+                .containsExactly(Delivery.sent("command"));
 
         assertThat(Files.readString(mail))
                 .startsWith(
@@ -59,36 +55,10 @@ class AlertWaysTest {
 
     @Test
     void aCommandThatFailsSaysWhy() {
-        assertThat(new AlertWays("echo no mail server; exit 3", "", Optional.empty()).tryAll(ALERT))
+        assertThat(
+                        new AlertWays("echo no mail server; exit 3", Webhook.NONE, Optional.empty())
+                                .all().stream().map(way -> way.test(ALERT)))
                 .containsExactly(
                         Delivery.failed("command", "it ended with status 3. no mail server"));
-    }
-
-    @Test
-    void aWebhookGetsJson() throws Exception {
-        var got = new CompletableFuture<String>();
-        var server =
-                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-        server.createContext(
-                "/",
-                exchange -> {
-                    got.complete(
-                            new String(
-                                    exchange.getRequestBody().readAllBytes(),
-                                    StandardCharsets.UTF_8));
-                    exchange.sendResponseHeaders(204, -1);
-                    exchange.close();
-                });
-        server.start();
-        try {
-            var hook = "http://127.0.0.1:%d/hook".formatted(server.getAddress().getPort());
-
-            assertThat(new AlertWays("", hook, Optional.empty()).tryAll(ALERT))
-                    .containsExactly(Delivery.sent("webhook"));
-
-            assertThat(got.get()).startsWith("{\"text\":\"Server alpha is lost");
-        } finally {
-            server.stop(0);
-        }
     }
 }

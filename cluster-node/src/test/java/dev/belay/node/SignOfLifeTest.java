@@ -1,7 +1,6 @@
 package dev.belay.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import java.net.InetAddress;
@@ -12,13 +11,12 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 class SignOfLifeTest {
-    private static final Duration PATIENCE = Duration.ofMinutes(1);
 
     @Test
     void itIsGivenAgainAndAgainWhileTheNodeLeads() throws Exception {
         var calls = new AtomicInteger();
         var leads = new AtomicBoolean();
-        var looks = new AtomicInteger();
+
         var server =
                 HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.createContext(
@@ -29,20 +27,24 @@ class SignOfLifeTest {
                     exchange.close();
                 });
         server.start();
-        try (var sign =
-                new SignOfLife(
-                        "http://127.0.0.1:%d/ping".formatted(server.getAddress().getPort()),
-                        () -> {
-                            looks.incrementAndGet();
-                            return leads.get();
-                        },
-                        Duration.ZERO)) {
-            sign.start();
-            await().atMost(PATIENCE).until(() -> looks.get() >= 2);
+        try {
+            var sign =
+                    new SignOfLife(
+                            "heartbeat",
+                            () ->
+                                    WebCall.Payload.get(
+                                            "http://127.0.0.1:%d/ping"
+                                                    .formatted(server.getAddress().getPort())),
+                            leads::get,
+                            Duration.ZERO);
+            sign.work();
             assertThat(calls).as("by a node that does not lead").hasValue(0);
-
             leads.set(true);
-            await().atMost(PATIENCE).until(() -> calls.get() >= 2);
+            sign.work();
+            assertThat(sign.failure().orElseThrow().fault()).contains("500");
+            sign.work();
+            assertThat(sign.failure()).isEmpty();
+            assertThat(calls).hasValue(2);
         } finally {
             server.stop(0);
         }

@@ -3,14 +3,30 @@ package dev.belay.decision.overview;
 import java.time.Instant;
 
 /**
- * What somebody is told who does not look.
+ * A message about a problem.
  *
- * @param over false: it has begun; true: it is mended, and {@code concern} is how it was
- * @param begun tells this time that the cause was there from others. The message that it is mended
- *     has the same, and so has, nearly always, the one of another node that tells it once more
+ * @param concern the problem; when it is over, as it was last reported
+ * @param begun tells this occurrence from others of the same problem. All messages about it have
+ *     the same, nearly always also those of another node
  */
-public record Alert(boolean over, Concern concern, Instant begun) {
+public record Alert(Occasion occasion, Concern concern, Instant begun) {
+    public enum Occasion {
+        OPENED,
+        WORSENED,
+        RESOLVED,
+        /** The problem no longer applies, but was not fixed: its VM was stopped, for example. */
+        CLOSED
+    }
+
+    public boolean over() {
+        return occasion == Occasion.RESOLVED || occasion == Occasion.CLOSED;
+    }
+
     public String title() {
-        return over ? "Mended: " + concern.title() : concern.title();
+        return switch (occasion) {
+            case OPENED, WORSENED -> concern.title();
+            case RESOLVED -> "Resolved: " + concern.title();
+            case CLOSED -> "Closed: " + concern.title();
+        };
     }
 }

@@ -39,7 +39,8 @@ public record Concern(
         ACCESS,
         DRILL,
         BACKUP,
-        VM
+        VM,
+        ALERTS
     }
 
     /** The more urgent ones come first. */
@@ -55,6 +56,12 @@ public record Concern(
     public Concern {
         down = List.copyOf(down);
         unprotected = List.copyOf(unprotected);
+    }
+
+    /** Returns a problem that needs attention but affects no VM. */
+    public static Concern notice(String id, Kind kind, String title, String why, String todo) {
+        return new Concern(
+                id, kind, Urgency.SOON, Optional.empty(), title, why, todo, List.of(), List.of());
     }
 
     public boolean needsSomebody() {

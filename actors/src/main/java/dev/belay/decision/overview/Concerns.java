@@ -45,6 +45,7 @@ final class Concerns {
         var others = hurt.stream().filter(vm -> !explained.contains(name(vm))).toList();
         found.addAll(VmConcerns.of(others, conditions, view));
         seen.badBackups().forEach(plan -> found.add(BackupConcern.of(plan, conditions)));
+        found.addAll(seen.notices());
         return found.stream().sorted(WORST_FIRST).toList();
     }
 

@@ -14,15 +14,19 @@ import java.util.Map;
  * @param view as people need it: with votes and shortages
  * @param isCurrent whether the node follows the others; otherwise this is what it last knew
  * @param badBackups the plans whose last backup failed, or is missed
+ * @param notices problems that affect no VM: failing alert channels, expiring tokens and
+ *     certificates
  */
 public record Seen(
         ClusterView view,
         List<Present> vms,
         List<SeenNode> nodes,
         boolean isCurrent,
-        List<BackupPlan> badBackups) {
+        List<BackupPlan> badBackups,
+        List<Concern> notices) {
     public Seen {
         vms = List.copyOf(vms);
+        notices = List.copyOf(notices);
         nodes = List.copyOf(nodes);
         badBackups = List.copyOf(badBackups);
     }

@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
@@ -18,7 +19,9 @@ class AlertsTest {
 
     /** A node that looks each second. */
     private static final class Node {
-        private Alerts alerts = Alerts.NONE;
+        private Alerts alerts = new Alerts(Map.of(), Map.of());
+        private Alerts.Duty otherwise = Alerts.Duty.FOLLOWS;
+        private Optional<Alert.Occasion> outcome = Optional.of(Alert.Occasion.RESOLVED);
         private Instant now = START;
         private final List<String> told = new ArrayList<>();
         private final List<String> begun = new ArrayList<>();
@@ -26,7 +29,12 @@ class AlertsTest {
         private void sees(Duration time, boolean speaks, Concern... concerns) {
             for (long second = 0; second < time.toSeconds(); second++) {
                 now = now.plusSeconds(1);
-                var step = alerts.look(List.of(concerns), now, speaks);
+                var step =
+                        alerts.look(
+                                List.of(concerns),
+                                _ -> outcome,
+                                now,
+                                speaks ? Alerts.Duty.SENDS : otherwise);
                 alerts = step.next();
                 step.messages().forEach(message -> told.add(message.title()));
                 step.messages()
@@ -59,7 +67,7 @@ class AlertsTest {
         node.sees(Duration.ofHours(2), true);
 
         assertThat(node.told)
-                .containsExactly("server/alpha is lost", "Mended: server/alpha is lost");
+                .containsExactly("server/alpha is lost", "Resolved: server/alpha is lost");
     }
 
     @Test
@@ -140,7 +148,8 @@ class AlertsTest {
         node.sees(Duration.ofMinutes(1), true, concern("vm/b", Urgency.NOW, Optional.of(START)));
 
         assertThat(node.told)
-                .containsExactlyInAnyOrder("vm/a is lost", "vm/b is lost", "Mended: vm/a is lost");
+                .containsExactlyInAnyOrder(
+                        "vm/a is lost", "vm/b is lost", "Resolved: vm/a is lost");
     }
 
     @Test
@@ -148,10 +157,33 @@ class AlertsTest {
         var old = concern("server/alpha", Urgency.SOON, Optional.of(START.minusSeconds(3600)));
         var node = new Node();
 
+        node.alerts = new Alerts(Map.of(), Map.of(old.id(), START));
         node.sees(Duration.ofMinutes(5), true, old);
         assertThat(node.told).isEmpty();
         node.sees(Duration.ofMinutes(1), true);
 
-        assertThat(node.told).containsExactly("Mended: server/alpha is lost");
+        assertThat(node.told).containsExactly("Resolved: server/alpha is lost");
+    }
+
+    @Test
+    void anOldProblemThatWasNeverDeliveredIsSentByTheNextSender() {
+        var old = concern("server/alpha", Urgency.SOON, Optional.of(START.minusSeconds(3600)));
+        var node = new Node();
+        node.otherwise = Alerts.Duty.STANDS_BY;
+        node.sees(Duration.ofHours(1), false, old);
+        node.sees(Duration.ofSeconds(1), true, old);
+        assertThat(node.told).containsExactly("server/alpha is lost");
+    }
+
+    @Test
+    void aHiddenProblemStaysOpenAndAWorseOneIsReportedAgain() {
+        var node = new Node();
+        node.sees(Duration.ofMinutes(1), true, LOST);
+        node.outcome = Optional.empty();
+        node.sees(Duration.ofHours(1), true);
+        node.sees(Duration.ofMinutes(1), true, LOST);
+        assertThat(node.told).hasSize(1);
+        node.sees(Duration.ofHours(1), true, concern(LOST.id(), Urgency.NOW, Optional.empty()));
+        assertThat(node.told).containsExactly(LOST.title(), LOST.title());
     }
 }

@@ -105,6 +105,7 @@ final class Sights {
                 vms,
                 servers.stream().map(this::node).toList(),
                 true,
+                List.of(),
                 List.of());
     }
 

@@ -27,6 +27,17 @@ final class KnownKeys {
         all(Form.any(), "node.boot-id", "lockstep.proofs");
         all(Form.any(), "http.token-file", "http.certificate", "http.certificate-key");
         all(Form.any(), "alerts.command");
+        all(
+                Form.oneOf(
+                        "auto",
+                        "json",
+                        "slack",
+                        "teams",
+                        "discord",
+                        "google-chat",
+                        "ntfy",
+                        "uptime-kuma"),
+                "alerts.webhook-format");
         all(Form.webAddress(), "alerts.webhook", "alerts.heartbeat-url");
         all(Form.mailAddresses(), "alerts.mail.to", "alerts.mail.from");
         all(HostAddress::faultOfMailServer, "alerts.mail.server");

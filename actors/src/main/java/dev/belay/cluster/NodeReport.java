@@ -1,0 +1,78 @@
+package dev.belay.cluster;
+
+import dev.belay.decision.overview.Concern;
+import java.net.URLDecoder;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Gatherers;
+import java.util.stream.Stream;
+
+/**
+ * What only a node itself knows. Others fetch it over its {@link Lifeline}; no failover depends on
+ * it.
+ *
+ * @param console the URL at which other machines reach its console; may be empty
+ * @param hasUndeliveredAlerts whether another node has to repeat alerts if this one dies
+ */
+public record NodeReport(String console, boolean hasUndeliveredAlerts, List<Concern> problems) {
+    public static final NodeReport EMPTY = new NodeReport("", false, List.of());
+
+    static final String ASK = Lifeline.VERSION + " report";
+    static final int MAX_LENGTH = 64 * 1024;
+
+    private static final int FIELDS = 5;
+
+    public NodeReport {
+        problems = List.copyOf(problems);
+    }
+
+    String line() {
+        return Stream.concat(
+                        Stream.of(console, String.valueOf(hasUndeliveredAlerts)),
+                        problems.stream()
+                                .flatMap(problem ->
+                                        Stream.of(
+                                                problem.id(),
+                                                problem.kind().name(),
+                                                problem.title(),
+                                                problem.why(),
+                                                problem.todo())))
+                .map(field -> URLEncoder.encode(field, StandardCharsets.UTF_8))
+                .collect(Collectors.joining(" ", ASK + " ", ""));
+    }
+
+    /**
+     * Reads what {@link #line} wrote. Anything else, such as a 0.2.0 node's refusal, is an empty
+     * report.
+     */
+    static NodeReport of(String line) {
+        try {
+            var fields =
+                    Stream.of(line.split(" ", -1))
+                            .skip(2)
+                            .map(field -> URLDecoder.decode(field, StandardCharsets.UTF_8))
+                            .toList();
+            if (!line.startsWith(ASK + " ") || fields.size() % FIELDS != 2) {
+                return EMPTY;
+            }
+            var problems =
+                    fields.stream()
+                            .skip(2)
+                            .gather(Gatherers.windowFixed(FIELDS))
+                            .filter(one -> one.getFirst().contains("/"))
+                            .map(one ->
+                                    Concern.notice(
+                                            one.get(0),
+                                            Concern.Kind.valueOf(one.get(1)),
+                                            one.get(2),
+                                            one.get(3),
+                                            one.get(4)))
+                            .toList();
+            return new NodeReport(fields.get(0), Boolean.parseBoolean(fields.get(1)), problems);
+        } catch (IllegalArgumentException _) {
+            return EMPTY;
+        }
+    }
+}

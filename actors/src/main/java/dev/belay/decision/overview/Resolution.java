@@ -1,0 +1,65 @@
+package dev.belay.decision.overview;
+
+import dev.belay.decision.cluster.BackupPlans;
+import dev.belay.decision.cluster.DrillPlan;
+import dev.belay.decision.overview.Alert.Occasion;
+import dev.belay.model.VmName;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Decides whether a problem that has left the list is really over. It may only be hidden by a worse
+ * one.
+ */
+public record Resolution(Seen seen, BackupPlans backups, DrillPlan drills) {
+    private static final Optional<Occasion> OPEN = Optional.empty();
+    private static final Optional<Occasion> RESOLVED = Optional.of(Occasion.RESOLVED);
+    private static final Optional<Occasion> CLOSED = Optional.of(Occasion.CLOSED);
+
+    /** Returns how the problem ended; empty if it has not, or nobody can tell. */
+    public Optional<Occasion> of(Concern concern) {
+        if (!seen.isCurrent() || !seen.view().votes().areEnough()) {
+            return OPEN;
+        }
+        var subject = concern.id().split("/", -1)[1];
+        return switch (concern.kind()) {
+            case VOTES, DISARMED -> RESOLVED;
+            case VM -> ofVms(concern);
+            case BACKUP ->
+                    backups.of(new VmName(subject))
+                            .map(plan -> plan.saved().isPresent() ? RESOLVED : OPEN)
+                            .orElse(CLOSED);
+            case DRILL -> drills.monthly().isEmpty() ? CLOSED : ofNode(subject);
+            case NETWORK -> seen.nodes().stream().allMatch(Resolution::answers) ? RESOLVED : OPEN;
+            case ACCESS -> concern.id().startsWith(Expiry.CERTIFICATE) ? ofNode(subject) : RESOLVED;
+            case SERVER, WITNESS, COMPONENT, CLOCK, FENCE_AGENT, ALERTS -> ofNode(subject);
+        };
+    }
+
+    private Optional<Occasion> ofNode(String name) {
+        return seen.nodes().stream()
+                .filter(node -> node.name().value().equals(name))
+                .findFirst()
+                .map(node -> answers(node) ? RESOLVED : OPEN)
+                .orElse(CLOSED);
+    }
+
+    private static boolean answers(SeenNode node) {
+        return !node.standing().isLost() && node.standing() != SeenNode.Standing.ABSENT;
+    }
+
+    private Optional<Occasion> ofVms(Concern concern) {
+        var conditions = seen.conditions();
+        var result = RESOLVED;
+        for (var vm :
+                Stream.concat(concern.down().stream(), concern.unprotected().stream()).toList()) {
+            var now = conditions.getOrDefault(vm, Condition.OFF);
+            if (now == Condition.OFF) {
+                result = CLOSED;
+            } else if (concern.down().contains(vm) ? !now.isUp() : now != Condition.PROTECTED) {
+                return OPEN;
+            }
+        }
+        return result;
+    }
+}

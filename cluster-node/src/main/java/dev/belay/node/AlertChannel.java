@@ -1,0 +1,17 @@
+package dev.belay.node;
+
+import dev.belay.admin.Delivery;
+import dev.belay.decision.overview.Alert;
+import java.util.Optional;
+
+/** A destination for alerts that remembers whether it works. */
+interface AlertChannel {
+    /** Sends what is due. Called each second, on a thread of its own. */
+    void work();
+
+    /** Tries the channel once, now. */
+    Delivery test(Alert alert);
+
+    /** Returns the last attempt, if it failed. */
+    Optional<Delivery> failure();
+}

@@ -1,0 +1,127 @@
+package dev.belay.node;
+
+import dev.belay.admin.Delivery;
+import dev.belay.decision.overview.Alert;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Optional;
+import java.util.SequencedMap;
+import java.util.Set;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Holds the messages for one destination, and retries until they are delivered. It keeps at most
+ * two per problem.
+ */
+final class AlertOutbox implements AlertChannel {
+    private static final Logger LOG = LoggerFactory.getLogger(AlertOutbox.class);
+    private static final Duration FIRST_PAUSE = Duration.ofSeconds(10);
+    private static final int MAX_PAUSES = 6;
+
+    private final AlertWays.Way way;
+    private final Supplier<Alert> probe;
+    private final LongSupplier nanos;
+
+    // Guarded by this.
+    private final SequencedMap<String, List<Alert>> pending = new LinkedHashMap<>();
+    private Optional<Delivery> failure = Optional.empty();
+    private int failures;
+    private long retryAt;
+
+    /**
+     * @param probe is sent after a failure when nothing else waits, to find out when the channel
+     *     works again
+     */
+    AlertOutbox(AlertWays.Way way, Supplier<Alert> probe, LongSupplier nanos) {
+        this.way = way;
+        this.probe = probe;
+        this.nanos = nanos;
+    }
+
+    /** Queues a message. News of a problem replace older ones; its end follows them. */
+    synchronized void add(Alert alert) {
+        var messages = pending.computeIfAbsent(alert.concern().id(), _ -> new ArrayList<>());
+        messages.removeIf(old -> old.over() || !alert.over());
+        messages.add(alert);
+    }
+
+    /**
+     * Drops messages that are no longer true: the end of a problem that is back, and a problem
+     * whose end another node has reported.
+     *
+     * @param open IDs of the problems that are not over
+     */
+    synchronized void retain(Set<String> open) {
+        pending.forEach(
+                (id, messages) -> messages.removeIf(alert -> alert.over() && open.contains(id)));
+        pending.entrySet()
+                .removeIf(entry ->
+                        entry.getValue().isEmpty()
+                                || !(entry.getValue().getLast().over()
+                                        || open.contains(entry.getKey())));
+    }
+
+    /** Returns the IDs of problems with undelivered messages. */
+    synchronized Set<String> pending() {
+        return Set.copyOf(pending.keySet());
+    }
+
+    @Override
+    public void work() {
+        for (var next = next(); next.isPresent(); next = next()) {
+            record(next.get(), way.send(next.get()));
+        }
+    }
+
+    private synchronized Optional<Alert> next() {
+        if (failure.isPresent() && nanos.getAsLong() - retryAt < 0) {
+            return Optional.empty();
+        }
+        return pending.isEmpty()
+                ? failure.map(_ -> probe.get())
+                : Optional.of(pending.firstEntry().getValue().getFirst());
+    }
+
+    private synchronized void record(Alert alert, Delivery delivery) {
+        var id = alert.concern().id();
+        var messages = pending.getOrDefault(id, new ArrayList<>());
+        pending.remove(id);
+        if (delivery.fault().isEmpty()) {
+            messages.remove(alert);
+            failure = Optional.empty();
+            failures = 0;
+        } else {
+            if (!failure.equals(Optional.of(delivery))) {
+                LOG.warn(
+                        "cannot send the alert '{}' by {}, and will retry: {}",
+                        alert.title(),
+                        way.name(),
+                        delivery.fault());
+            }
+            failure = Optional.of(delivery);
+            failures = Math.min(failures + 1, MAX_PAUSES);
+            retryAt = nanos.getAsLong() + FIRST_PAUSE.toNanos() * failures;
+        }
+        // To the back, so that one message that is refused does not block the others.
+        if (!messages.isEmpty()) {
+            pending.putLast(id, messages);
+        }
+    }
+
+    @Override
+    public Delivery test(Alert alert) {
+        var delivery = way.test(alert);
+        record(alert, delivery);
+        return delivery;
+    }
+
+    @Override
+    public synchronized Optional<Delivery> failure() {
+        return failure;
+    }
+}
