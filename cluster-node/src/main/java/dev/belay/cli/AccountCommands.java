@@ -77,12 +77,13 @@ final class AccountCommands {
                         () ->
                                 session.out()
                                         .println(
-                                                "%s logs in with this, once, within a day:  belay login %s %s"
+                                                "%s logs in with this, once, within a day:  belay login %s %s%nOr in the console, with 'This is my first time' and the same invitation: %s/"
                                                         .formatted(
                                                                 name,
                                                                 address(answer.body()),
+                                                                answer.body().path("word").asText(),
                                                                 answer.body()
-                                                                        .path("word")
+                                                                        .path("api")
                                                                         .asText())));
             });
         }

@@ -331,6 +331,25 @@ final class VmCommand {
                                 tell(session, waiting.untilStopped(session, name, answer))));
     }
 
+    @Command(description = "Shut a VM down and start it again", mixinStandardHelpOptions = true)
+    int reboot(
+            @Parameters(paramLabel = "<name>", description = NAME) String name,
+            @Option(
+                            names = "--kill",
+                            description = "Reset it: power it off without asking the guest")
+                    boolean kill,
+            @Mixin Waiting waiting) {
+        return target.run(session ->
+                tell(
+                        session,
+                        waiting.until(
+                                RUNS,
+                                session,
+                                name,
+                                session.client()
+                                        .change("POST", path(name) + "/reboot?kill=" + kill))));
+    }
+
     @Command(
             description = {
                 "Change how far a VM is protected, while it runs and its connections go on",

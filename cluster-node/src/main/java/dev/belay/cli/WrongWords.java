@@ -39,10 +39,8 @@ final class WrongWords implements IParameterExceptionHandler {
                             "A VM keeps its name, but a new one can go on with its disks: belay vm stop <old> --wait; belay vm delete <old>; belay vm create <file> --with-disks-of <old>"),
                     new Meant("vm", "history reports", "failovers <name>"),
                     new Meant("vm", "level ha replicate", "protect <name> --level <level>"),
-                    new Meant(
-                            "vm",
-                            "reboot restart reset",
-                            "Stop it, then start it: belay vm stop <name> --wait; belay vm start <name>"),
+                    new Meant("vm", "restart", "reboot <name>"),
+                    new Meant("vm", "reset", "reboot <name> --kill"),
                     new Meant(
                             "vm",
                             "migrate move relocate evacuate",

@@ -91,9 +91,9 @@ record Caller(
         return may.isFor(vm.value());
     }
 
-    /** A VM's name as an answer to them may have it. */
+    /** Names a VM in a sentence, unless they may not see it. */
     String shown(VmName vm) {
-        return mayAskFor(vm) ? vm.value() : "(somebody else's)";
+        return mayAskFor(vm) ? "VM '%s'".formatted(vm) : "a VM that you cannot access";
     }
 
     /** Specifications of the VMs for which their role holds. */

@@ -46,7 +46,8 @@ final class DisarmResource {
                                                         1,
                                                         (int) ClusterLife.LONGEST.toSeconds(),
                                                         Optional.empty())),
-                                        fields.text("by", MOST_BY).orElse("somebody"),
+                                        fields.text("by", MOST_BY)
+                                                .orElse(Caller.of(request).name()),
                                         fields.required(
                                                 "reason",
                                                 fields.text("reason", MOST_REASON),

@@ -4,6 +4,8 @@ import dev.belay.decision.overview.Drill;
 import dev.belay.decision.overview.Fate;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.server.DrillActor;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -21,6 +23,7 @@ record DrillView(
         Optional<Instant> startedAt,
         Optional<Boolean> asForecast,
         String sentence,
+        Optional<Long> secondsLeft,
         List<TrialView> vms) {
     record TrialView(VmName vm, Fate forecast, Optional<Drill.Measured> measured) {}
 
@@ -31,6 +34,14 @@ record DrillView(
                 Optional.of(drill.startedAt()),
                 Optional.of(drill.isAsForecast()).filter(_ -> drill.stage().isOver()),
                 drill.sentence(),
+                Optional.of(
+                                Math.max(
+                                        0,
+                                        Duration.between(
+                                                        Instant.now(),
+                                                        drill.startedAt().plus(DrillActor.LENGTH))
+                                                .toSeconds()))
+                        .filter(_ -> drill.stage() == Drill.Stage.CUT),
                 drill.trials().stream()
                         .map(trial ->
                                 new TrialView(
@@ -45,6 +56,7 @@ record DrillView(
                 Optional.empty(),
                 Optional.empty(),
                 "No drill of %s was begun at this node".formatted(server),
+                Optional.empty(),
                 List.of());
     }
 }

@@ -137,6 +137,9 @@ public final class HttpApi extends AllDirectives {
                 path(
                         "switchover",
                         () -> post(() -> answer(request -> vms(request).switchover(vm, request)))),
+                path(
+                        "reboot",
+                        () -> post(() -> answer(request -> vms(request).reboot(vm, request)))),
                 path("move", () -> post(() -> answer(request -> vms(request).move(vm, request)))),
                 guestPaths(vm),
                 pathPrefix(

@@ -48,7 +48,9 @@ public final class HttpServer {
         var materializer = SystemMaterializer.get(system).materializer();
         var answers = HttpApi.create(admin, limits, endpoint).function(system);
         return endpoint.tls()
-                .map(tls -> server.enableHttps(ConnectionContext.httpsServer(tls)))
+                .map(tls ->
+                        server.enableHttps(
+                                ConnectionContext.httpsServer(() -> new HttpsRedirect(tls))))
                 .orElse(server)
                 .connectionSource()
                 .mapAsyncUnordered(

@@ -176,10 +176,7 @@ final class MetricsResource {
     }
 
     private static List<MetricSnapshot> vms(Seen seen, Map<VmName, Condition> conditions) {
-        var wanted =
-                conditions.entrySet().stream()
-                        .filter(vm -> vm.getValue() != Condition.OFF)
-                        .toList();
+        var wanted = conditions.entrySet().stream().filter(vm -> vm.getValue().isWanted()).toList();
         return List.of(
                 gauge(
                         "belay_vm_up",

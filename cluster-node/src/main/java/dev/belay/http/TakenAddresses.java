@@ -17,7 +17,7 @@ final class TakenAddresses {
                                         other.nics().stream()
                                                 .flatMap(nic -> shared(own, nic))
                                                 .map(what ->
-                                                        "VM %s has %s, too, so clients may reach either. Give this one its own."
+                                                        "Clients may reach the wrong VM: %s has %s, too. Give this one its own."
                                                                 .formatted(
                                                                         caller.shown(other.name()),
                                                                         what))))

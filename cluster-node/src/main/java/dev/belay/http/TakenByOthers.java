@@ -63,7 +63,7 @@ final class TakenByOthers {
                     faults.add(
                             new Fault(
                                     "nics[%d].mac".formatted(k),
-                                    "the VM '%s' has %s on %s already: neither would be reached well. Give this one its own, or none, and Belay makes one"
+                                    "%s has %s on %s already: neither would be reached well. Give this one its own, or none, and Belay makes one"
                                             .formatted(
                                                     caller.shown(other.spec().name()),
                                                     own.mac(),

@@ -187,16 +187,26 @@ final class VmResource {
                 .ifPresent(other -> {
                     throw new ProblemException(
                             Code.CONFLICT,
-                            "VM '%s' cannot start, as VM '%s' uses a disk of it."
+                            "VM '%s' cannot start, as %s uses a disk of it."
                                             .formatted(name, caller.shown(other))
                                     + UNCHANGED,
-                            "Stop that one first: belay vm stop %s --wait"
-                                    .formatted(caller.shown(other)));
+                            caller.mayAskFor(other)
+                                    ? "Stop that one first: belay vm stop %s --wait"
+                                            .formatted(other)
+                                    : "Ask an admin to stop that one first.");
                 });
     }
 
     CompletionStage<HttpResponse> stop(String name, HttpRequest request) {
         return change(name, new VmInput.Stop(Query.of(request, "kill").flag("kill", false)));
+    }
+
+    CompletionStage<HttpResponse> reboot(String name, HttpRequest request) {
+        var vm = name(name);
+        boolean kill = Query.of(request, "kill").flag("kill", false);
+        return new VmReboot(vm, this::carry, () -> present(vm))
+                .run(kill)
+                .thenApply(state -> Answers.json(202, VmView.of(vm, state, admin.view())));
     }
 
     CompletionStage<HttpResponse> delete(String name, HttpRequest request) {

@@ -58,7 +58,9 @@ public final class InitCommand implements Callable<Integer> {
                     var folder = ThisMachine.freshDataFolder(machine.config());
                     OwnTunnel.clear();
                     var self = machine.self();
-                    found(folder, self, machine.address(ThisMachine::onlyAddress));
+                    var address = machine.address(ThisMachine::onlyAddress);
+                    found(folder, self, address);
+                    line.getErr().println(ThisMachine.console(machine.config(), address));
                     line.getErr().println("Starting the node of " + self + " …");
                     line.getErr().flush();
                     var out = line.getOut();

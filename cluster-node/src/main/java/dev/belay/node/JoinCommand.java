@@ -98,6 +98,7 @@ public final class JoinCommand implements Callable<Integer> {
                     OwnTunnel.plan(welcome, self).write(tunnel.resolve("peers"));
                     ThisMachine.configure(config);
                     RosterCopy.joined(self, welcome).write(folder);
+                    say(ThisMachine.console(config, own));
                     say("The cluster knows %s. Starting its node …".formatted(self));
                     var out = line.getOut();
                     out.println(next(self, welcome.getConfigList("nodes").size()));

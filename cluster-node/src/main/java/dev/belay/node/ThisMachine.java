@@ -213,4 +213,16 @@ final class ThisMachine {
             return false;
         }
     }
+
+    /** Tells where the web console of this machine's node is. */
+    static String console(Path config, String address) {
+        boolean isPlain =
+                text(config, "belay.http.certificate").isEmpty()
+                        && !text(config, "belay.http.address").matches("127\\..*|localhost|::1");
+        return "Web console: %s://%s:%d/ (it needs an account: belay user add <name> --role admin)"
+                .formatted(
+                        isPlain ? "http" : "https",
+                        HostAddress.beforePort(address),
+                        number(config, "belay.http.port"));
+    }
 }

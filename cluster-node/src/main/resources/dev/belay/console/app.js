@@ -35,8 +35,11 @@ function draw() {
   const { page, name } = asked();
   const { answers } = cluster;
   const isThere = answers && Object.entries(needs()).every(([what, path]) => cluster.paths[what] === path);
-  // The page before this one stays until there is something to show.
-  if (!isThere && answers && cluster.isHeard && !cluster.problem) return;
+  // The page before this one stays, dimmed, until there is something to show.
+  const isLoading = Boolean(!isThere && answers && cluster.isHeard && !cluster.problem);
+  document.body.classList.toggle('loading', isLoading);
+  if (isLoading) return;
+  const isStale = !cluster.isHeard || answers?.overview.status.health === 'UNKNOWN';
   document.title = name ? `${name} – Belay` : 'Belay';
   render(
     html`<header>
@@ -47,9 +50,9 @@ function draw() {
           ${mayOrder(answers?.me) ? html`<a href="#/new" aria-current=${page === 'new' ? 'page' : nothing}>New VM</a>` : nothing}
         </nav>
         ${answers?.me?.end ? html`<button @click=${logout}>Log out ${answers.me.name}</button>` : nothing}
-        <span class="live" role="status">${cluster.isHeard ? html`<i></i> ${answers?.overview.node ?? ''}` : html`<b>✕ cut off</b>`}</span>
+        <span class="live" role="status">${!isStale ? html`<i></i> ${answers?.overview.node ?? ''}` : html`<b>✕ cut off</b>`}</span>
       </header>
-      <main>
+      <main class=${isStale && !cluster.problem ? 'stale' : ''}>
         ${old(answers?.overview)}
         ${cluster.problem ? refused(cluster.problem) : isThere ? pages[page].view({ ...answers, name }) : html`<p class="soft">${answers ? 'Nothing is known of this here.' : 'Asking …'}</p>`}
       </main>

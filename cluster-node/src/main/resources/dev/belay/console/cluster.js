@@ -1,8 +1,10 @@
-// What the page knows of the cluster. It asks when the node says that something has changed, and never works out by
-// itself what an answer would be.
+// What the page knows of the cluster. It polls, and never works out by itself what an answer would be. An event stream
+// for each tab would use up the six connections that a browser opens to a node.
 
-/** The node says something every two seconds, even if nothing happens. */
-const SILENCE_MS = 5000;
+const POLL_MS = 1000;
+const MAX_PAUSE_MS = 10_000;
+/** What the page shows counts as stale when the next answer is this late. */
+const LATE_MS = 4000;
 
 export const cluster = {
   /** The answers to what the shown page asks for, by name; null: none yet. */
@@ -11,7 +13,7 @@ export const cluster = {
   paths: {},
   /** When they came. */
   at: 0,
-  /** Whether the node was heard a moment ago. */
+  /** Whether the answers are current. */
   isHeard: true,
   /** Why it does not answer, as its API says. */
   problem: null,
@@ -19,11 +21,10 @@ export const cluster = {
 
 let needs = () => ({});
 let changed = () => {};
-let stream = null;
-let heardAt = Date.now();
-let told = '';
-let isAsking = false;
-let askAgain = false;
+let timer = 0;
+/** When the next answer was due. */
+let dueAt = Date.now();
+let request = new AbortController();
 
 /**
  * @param wanted tells the paths below api/v1 that the shown page needs, by name
@@ -32,72 +33,53 @@ let askAgain = false;
 export function follow(wanted, draw) {
   needs = wanted;
   changed = draw;
-  listen();
-  setInterval(watch, 1000);
+  setInterval(watch, 500);
+  document.addEventListener('visibilitychange', () => {
+    watch();
+    if (!document.hidden) look();
+  });
   look();
 }
 
-function listen() {
-  stream?.close();
-  stream = new EventSource('api/v1/changes');
-  // A node that has started anew counts its changes from the beginning.
-  stream.onopen = () => { told = ''; };
-  stream.onmessage = ({ data }) => {
-    const wasCut = !cluster.isHeard;
-    heardAt = Date.now();
-    cluster.isHeard = true;
-    if (data !== told || wasCut) {
-      told = data;
-      look();
-    }
-  };
-}
-
-/** A stream that was refused, or whose wire was cut, does not always come back by itself. */
 function watch() {
-  if (Date.now() - heardAt < SILENCE_MS || cluster.problem?.status === 401) return;
+  if (!cluster.isHeard || Date.now() - dueAt < LATE_MS || cluster.problem?.status === 401) return;
   cluster.isHeard = false;
-  heardAt = Date.now() - SILENCE_MS / 2; // the next try in a moment
-  listen();
   changed();
 }
 
-/** Asks for everything that the page shows. Of many wishes at once the last one counts. */
+/** Asks now for everything that the page shows. It replaces a request in progress, so a click never waits for one. */
 export async function look() {
-  askAgain = true;
-  if (isAsking) return;
-  isAsking = true;
-  while (askAgain) {
-    askAgain = false;
-    const began = Date.now();
-    await ask();
-    changed();
-    // Whoever watches a busy cluster must not keep it busy.
-    await new Promise((done) => setTimeout(done, 4 * (Date.now() - began)));
-  }
-  isAsking = false;
+  clearTimeout(timer);
+  request.abort();
+  request = new AbortController();
+  const { signal } = request;
+  const began = Date.now();
+  const result = await ask(signal);
+  if (signal.aborted) return;
+  Object.assign(cluster, result);
+  // Whoever watches a busy cluster must not keep it busy.
+  const usual = Math.max(POLL_MS, cluster.isHeard ? 2 * (Date.now() - began) : 0);
+  const pause = document.hidden ? MAX_PAUSE_MS : Math.min(usual, MAX_PAUSE_MS);
+  dueAt = Date.now() + pause;
+  if (cluster.problem?.status !== 401) timer = setTimeout(look, pause);
+  changed();
 }
 
-async function ask() {
+/** Returns what changes in `cluster`. */
+async function ask(/** @type {AbortSignal} */ signal) {
   const paths = needs();
-  const wanted = Object.entries(paths);
   try {
-    const found = await Promise.all(wanted.map(([, path]) => get(path)));
-    cluster.answers = Object.fromEntries(wanted.map(([name], i) => [name, found[i]]));
-    cluster.paths = paths;
-    cluster.at = Date.now();
-    cluster.problem = null;
+    const found = await Promise.all(Object.entries(paths).map(async ([name, path]) => [name, await get(path, signal)]));
+    return { answers: Object.fromEntries(found), paths, at: Date.now(), problem: null, isHeard: true };
   } catch (problem) {
-    // Without a status nobody answered: the silence of the stream tells that.
-    cluster.problem = problem.status ? problem : null;
-    // The next word of the stream asks again, also if nothing changes any more.
-    told = '';
+    // Without a status nobody answered.
+    return problem.status ? { problem, isHeard: true } : { problem: null, isHeard: false };
   }
 }
 
 /** What does not exist is null; any other refusal is thrown as the API says it. */
-export async function get(path) {
-  const response = await fetch(`api/v1/${path}`, { signal: AbortSignal.timeout(10_000) });
+export async function get(path, signal = new AbortController().signal) {
+  const response = await fetch(`api/v1/${path}`, { signal: AbortSignal.any([signal, AbortSignal.timeout(15_000)]) });
   if (response.status === 404) return null;
   if (!response.ok) throw await problemOf(response);
   return response.headers.get('Content-Type')?.includes('json') ? response.json() : response.text();
@@ -156,7 +138,7 @@ export async function open({ token, ...account }) {
   const isAsked = cluster.problem;
   cluster.problem = response.ok ? null : { ...isAsked, refusal: await problemOf(response) };
   if (response.ok) {
-    listen();
+    dueAt = Date.now();
     look();
   }
   changed();
@@ -165,7 +147,6 @@ export async function open({ token, ...account }) {
 /** Ends the login, and shows the form for the next one. */
 export async function close() {
   await fetch('api/v1/session', { method: 'DELETE' });
-  stream?.close();
   cluster.answers = null;
   look();
 }

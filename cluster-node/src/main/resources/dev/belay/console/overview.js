@@ -1,11 +1,12 @@
+import { cluster } from './cluster.js';
 import { html, nothing } from './lit-html.js';
 import { map } from './map.js';
 import { seconds, time } from './words.js';
 
 /** The sentence that each page begins with. */
-export const headline = (tone, sign, title, text) => html`<div class="headline ${tone}">
-  <span class="sign" aria-hidden="true">${sign}</span>
-  <h1 tabindex="-1">${title}</h1>
+export const headline = (tone, sign, title, text) => html`<div class="headline ${cluster.isHeard ? tone : 'quiet'}">
+  <span class="sign" aria-hidden="true">${cluster.isHeard ? sign : '?'}</span>
+  <h1 tabindex="-1">${cluster.isHeard ? '' : 'Last known: '}${title}</h1>
   <p class="soft">${text}</p>
 </div>`;
 

@@ -17,7 +17,7 @@ export function view({ overview: { nodes, vms }, me, server, name }) {
   if (!server) return headline('quiet', '?', `There is no server named ${name}`, nothing);
   const isUp = server.state === 'up';
   return html`
-    ${headline(isUp ? 'good' : isLost(server) ? 'bad' : 'warn', isUp ? '✓' : isLost(server) ? '✕' : '!', `${name} is ${server.state}`, server.explanation)}
+    ${headline(isUp ? 'good' : isLost(server) ? 'bad' : 'warn', isUp ? '✓' : isLost(server) ? '✕' : '!', `${name} is ${{ maintenance: 'in maintenance', fencing: 'being fenced', 'out-of-reach': 'out of reach' }[server.state] ?? server.state}`, server.explanation)}
     <p class="actions">${isLost(server) ? nothing : html`<a class="button" href="#/what-if/${name}">What if it dies now?</a>`} ${mayOrder(me) ? orders(server) : nothing}</p>
     ${server.role === 'server' ? map(nodes, vms.filter((vm) => vm.primary === name || vm.secondary === name)) : nothing}
     ${server.components.length ? html`<h2>Its parts</h2>

@@ -23,7 +23,7 @@ export function view({ vm, me, name }) {
     <p class="soft">Linux writes here, and lets you log in, if its kernel has <code>console=ttyS0</code>.</p>`;
 }
 
-// What a guest writes is no change of the cluster, so no stream tells when to read it again.
+// What a guest writes is no change of the cluster, so it is read on a timer of its own.
 customElements.define('vm-written', class extends HTMLElement {
   async connectedCallback() {
     while (this.isConnected) {

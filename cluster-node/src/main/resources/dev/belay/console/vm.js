@@ -14,7 +14,7 @@ export const needs = (name) => {
 export function view({ overview: { nodes, vms }, me, vm, failovers, name }) {
   const line = vms.find((each) => each.name === name);
   if (!vm || !line) return headline('quiet', '?', `There is no VM named ${name}`, 'It may have been deleted.');
-  const { sign, word, tone } = said(line);
+  const { sign, word, tone } = said(vm.state === 'Stopping' ? { ...line, condition: 'STOPPING' } : line);
   return html`
     ${headline(tone, sign, `${name} is ${word}`, vm.explanation)}
     <p class="actions">${mayOrder(me) ? html`${orders(vm, nodes)} ${change(vm)}` : nothing}
@@ -35,12 +35,18 @@ export function view({ overview: { nodes, vms }, me, vm, failovers, name }) {
 
 function orders({ name, desired, state, level, primary, secondary }, nodes) {
   const path = `vms/${name}`;
+  const abrupt = 'The guest is not asked, and loses what it has not written to disk.';
+  const forced = html`${button('Power off', { title: `Power ${name} off?`, text: abrupt, path: `${path}/stop?kill=true` })}
+    ${button('Reset', { title: `Power ${name} off and on?`, text: abrupt, path: `${path}/reboot?kill=true` })}`;
+  const reboot = button('Reboot', { title: `Reboot ${name}?`, text: 'It starts again once its guest has shut down.', path: `${path}/reboot` });
+  if (state === 'Stopping' || (desired === 'STOPPED' && state !== 'Stopped')) return html`${reboot} ${forced}`;
   if (desired === 'STOPPED') {
     return html`${button('Start', { title: `Start ${name}?`, text: 'It starts on the server that suits it best.', path: `${path}/start` })}
       ${button('Delete', { title: `Delete ${name}?`, text: 'Its disks stay, and a new VM of that name can take them.', method: 'DELETE', path })}`;
   }
   const others = nodes.filter((node) => node.role === 'server' && node.name !== primary && !isLost(node));
   return html`${button('Shut down', { title: `Shut ${name} down?`, text: 'Its guest is asked to. If that takes too long, it is killed.', path: `${path}/stop` })}
+    ${reboot} ${forced}
     ${button('Change its level', {
       title: `How shall ${name} be protected?`, text: `Now it has level ${level.toLowerCase()}.`, path: `${path}/protect`,
       choice: { label: 'Level', name: 'level', now: level.toLowerCase(), values: Object.entries(levels).map(([one, what]) => [one.toLowerCase(), `${one.toLowerCase()}: ${what}`]) },

@@ -1,23 +1,34 @@
 // What the cluster's own decisions would do, asked without doing it.
 import { html, nothing } from './lit-html.js';
-import { map } from './map.js';
+import { map, said } from './map.js';
 import { button } from './orders.js';
 import { headline } from './overview.js';
-import { seconds, time } from './words.js';
+import { isLost, seconds, time } from './words.js';
 
 export const needs = (name) => {
   const path = `servers/${encodeURIComponent(name)}`;
   return { forecast: `${path}/what-if`, drill: `${path}/drill` };
 };
 
-export function view({ overview: { nodes, vms }, me, forecast, drill, name }) {
+export function view({ overview: { status, nodes, vms }, me, forecast, drill, name }) {
   const tabs = html`<nav class="tabs" aria-label="Which node">${nodes.map((node) => html`
     <a href="#/what-if/${node.name}" aria-current=${node.name === name ? 'page' : nothing}>${node.name}</a>`)}</nav>`;
   if (!forecast) return html`${tabs}${headline('quiet', '?', `There is no node named ${name}`, 'Choose one above.')}`;
+  const isDrill = drill?.stage === 'CUT' || drill?.stage === 'RETURNING';
+  // A forecast says nothing about a failure in progress: show the VMs as they are.
+  if (isDrill || nodes.some((node) => node.name === name && isLost(node))) {
+    const title = drill?.secondsLeft ? `Drill: ${drill.secondsLeft} s left` : `Drill: waiting for ${name} to return`;
+    return html`${tabs}
+      ${isDrill ? headline('warn', '!', title, drill.sentence) : headline('bad', '✕', `${name} is not available`, status.sentence)}
+      ${map(nodes, vms)}
+      ${drill?.stage ? tried(drill) : nothing}`;
+  }
   const fates = new Map(forecast.fates.map((fate) => [fate.vm, fate]));
   const isBad = forecast.fates.some(({ outcome }) => outcome === 'STAYS_DOWN' || outcome === 'STANDS_STILL');
   return html`${tabs}
-    ${headline(isBad ? 'bad' : 'good', isBad ? '✕' : '✓', forecast.sentence, forecast.why)}
+    ${isBad || status.health === 'HEALTHY'
+      ? headline(isBad ? 'bad' : 'good', isBad ? '✕' : '✓', forecast.sentence, forecast.why)
+      : headline('warn', '!', forecast.sentence, `${forecast.why} Right now: ${status.sentence}.`)}
     ${drill && !isBad && me?.role === 'ADMIN' ? html`<p class="actions">${button('Try it', {
       title: `Cut ${name} off for a minute?`, path: `servers/${name}/drill`,
       text: `It hears no other node then, and comes back by itself. What follows is real: ${forecast.inShort}.`,
@@ -25,7 +36,7 @@ export function view({ overview: { nodes, vms }, me, forecast, drill, name }) {
     ${map(
       nodes.map((node) => (node.name === name ? { ...node, state: 'dead', memoryMiB: null, ifItDies: null } : { ...node, ifItDies: null })),
       vms.map((vm) => then(vm, fates.get(vm.name), name)),
-      (vm) => say(fates.get(vm.name)),
+      (vm) => (fates.has(vm.name) || vm.condition === 'PROTECTED' ? say(fates.get(vm.name)) : said(vm)),
     )}
     ${reasons(forecast.fates)}
     ${drill?.stage ? tried(drill) : nothing}`;

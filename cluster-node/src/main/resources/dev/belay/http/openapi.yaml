@@ -204,6 +204,23 @@ paths:
         '422': {$ref: '#/components/responses/Unprocessable'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/reboot:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    post:
+      tags: [VMs]
+      operationId: rebootVm
+      x-role: operator
+      summary: Shut it down and start it again
+      parameters:
+        - {name: kill, in: query, description: 'true: power it off without asking the guest', schema: {type: boolean, default: false}}
+      responses:
+        '202': {description: Stored by a majority; the cluster pursues it, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
   /vms/{name}/switchover:
     parameters: [{$ref: '#/components/parameters/vm'}]
     post:
@@ -1610,7 +1627,7 @@ components:
       properties:
         name: {$ref: '#/components/schemas/VmName'}
         level: {type: string, enum: [RESTART, COMPONENT, SYSTEM]}
-        condition: {type: string, enum: ['OFF', DOWN, PERHAPS_DOWN, STARTING, UNPROTECTED, SYNCING, PROTECTED]}
+        condition: {type: string, enum: ['OFF', STOPPING, DOWN, PERHAPS_DOWN, STARTING, UNPROTECTED, SYNCING, PROTECTED]}
         primary: {type: string, nullable: true, description: 'where it runs, or may run'}
         secondary: {type: string, nullable: true}
         lockstep: {type: boolean, description: whether it runs on both}
@@ -1672,13 +1689,14 @@ components:
     Drill:
       type: object
       description: All but server, sentence and vms are null where there was none
-      required: [server, stage, startedAt, asForecast, sentence, vms]
+      required: [server, stage, startedAt, asForecast, sentence, secondsLeft, vms]
       properties:
         server: {type: string}
         stage: {type: string, enum: [CUT, RETURNING, BACK, AWAY, null], nullable: true, description: 'BACK: it is over, and the server is there again. AWAY: it is over, and somebody has to look after the server'}
         startedAt: {type: string, format: date-time, nullable: true}
         asForecast: {type: boolean, nullable: true, description: null until it is over}
         sentence: {type: string, description: 'how far it is, or how it went'}
+        secondsLeft: {type: integer, format: int64, nullable: true, description: 'until the server is connected again; null unless it is cut off'}
         vms: {type: array, items: {$ref: '#/components/schemas/Trial'}, description: those that the forecast names}
     DrillTime:
       type: object

@@ -5,11 +5,13 @@ import dev.belay.decision.overview.Concern.Kind;
 import dev.belay.decision.overview.Concern.Urgency;
 import dev.belay.decision.vm.fit.Candidates;
 import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Copying;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.Pairing;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.decision.vm.words.Explanation;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
@@ -19,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -38,6 +41,7 @@ record Cause(
         String todo,
         UnaryOperator<ClusterView> cured,
         Optional<ServerName> lost) {
+    private static final int MAX_EXPLAINED = 3;
 
     /** Those of these VMs, which are not well, that would be better without it. */
     List<Present> hurt(List<Present> vms, ClusterView view) {
@@ -76,14 +80,26 @@ record Cause(
         return vm.vm().spec().placement().allows(server);
     }
 
-    Concern with(List<Present> hurt, Map<VmName, Condition> conditions) {
+    Concern with(List<Present> hurt, Map<VmName, Condition> conditions, ClusterView view) {
+        // A VM may be stuck for a reason of its own, which is quicker to fix than this cause.
+        var obstacles =
+                hurt.stream()
+                        .filter(vm ->
+                                kind != Kind.VOTES
+                                        && (vm instanceof VmState.BackingOff
+                                                || (vm instanceof Waiting && isStuck(vm))))
+                        .limit(MAX_EXPLAINED)
+                        .map(vm ->
+                                " VM %s: %s"
+                                        .formatted(vm.vm().spec().name(), Explanation.of(vm, view)))
+                        .collect(Collectors.joining());
         return new Concern(
                 kind.name().toLowerCase(java.util.Locale.ROOT) + "/" + about,
                 kind,
                 hurt.stream().anyMatch(this::isStuck) ? Urgency.NOW : urgency,
                 since,
                 title,
-                why,
+                why + obstacles,
                 todo,
                 names(hurt, conditions, true),
                 names(hurt, conditions, false));

@@ -40,17 +40,20 @@ final class Concerns {
         for (var cause : causes(seen)) {
             var its = cause.hurt(hurt, view);
             its.forEach(vm -> explained.add(name(vm)));
-            found.add(cause.with(its, conditions));
+            found.add(cause.with(its, conditions, view));
         }
         var others = hurt.stream().filter(vm -> !explained.contains(name(vm))).toList();
         found.addAll(VmConcerns.of(others, conditions, view));
         seen.badBackups().forEach(plan -> found.add(BackupConcern.of(plan, conditions)));
         found.addAll(seen.notices());
+        seen.vms().stream()
+                .filter(vm -> conditions.get(name(vm)) == Condition.STOPPING)
+                .forEach(vm -> found.add(VmConcerns.stopping(vm, view)));
         return found.stream().sorted(WORST_FIRST).toList();
     }
 
     private static boolean isHurt(Condition condition) {
-        return condition != Condition.OFF && condition != Condition.PROTECTED;
+        return condition.isWanted() && condition != Condition.PROTECTED;
     }
 
     private static VmName name(Present vm) {

@@ -21,6 +21,8 @@ import dev.belay.decision.vm.words.Explanation;
 public enum Condition {
     /** Nobody wants it to run. */
     OFF,
+    /** Nobody wants it to run, but its guest is not off yet. */
+    STOPPING,
     DOWN,
     /** Nobody knows whether it runs: what ran it does not answer. */
     PERHAPS_DOWN,
@@ -33,7 +35,7 @@ public enum Condition {
 
     public static Condition of(Present state, ClusterView view) {
         if (!state.vm().isWanted()) {
-            return OFF;
+            return state instanceof Stopped ? OFF : STOPPING;
         }
         if (!view.votes().areEnough()) {
             return PERHAPS_DOWN;
@@ -63,6 +65,10 @@ public enum Condition {
 
     /** Whether it should run, and does not for certain. */
     public boolean isDown() {
-        return this != OFF && !isUp();
+        return isWanted() && !isUp();
+    }
+
+    public boolean isWanted() {
+        return this != OFF && this != STOPPING;
     }
 }

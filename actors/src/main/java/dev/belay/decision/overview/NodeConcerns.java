@@ -55,7 +55,9 @@ final class NodeConcerns {
                 stands(
                         Kind.WITNESS,
                         Urgency.SOON,
-                        "Witness %s does not answer",
+                        name.value().equals("witness")
+                                ? "The witness does not answer"
+                                : "The witness %s does not answer",
                         "Start it again, or mend the network to it.",
                         seen -> seen.with(seen.votes().with(name, true)));
             }

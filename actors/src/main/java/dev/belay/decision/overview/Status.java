@@ -33,20 +33,24 @@ public record Status(
                         .filter(vm -> vm.getValue().isDown())
                         .map(Map.Entry::getKey)
                         .toList();
-        long wanted = conditions.values().stream().filter(vm -> vm != Condition.OFF).count();
+        long wanted = conditions.values().stream().filter(Condition::isWanted).count();
+        var stopping =
+                conditions.keySet().stream()
+                        .filter(vm -> conditions.get(vm) == Condition.STOPPING)
+                        .toList();
         long bare =
                 conditions.values().stream()
                         .filter(vm -> vm.isUp() && vm != Condition.PROTECTED)
                         .count();
         long needing = concerns.stream().filter(Concern::needsSomebody).count();
         return new Status(
-                health(seen, down, bare, needing),
+                health(seen, down, bare + stopping.size(), needing),
                 !seen.isCurrent()
                         ? "This node may be cut off, and shows what it last knew"
                         : down.isEmpty()
-                                ? running(wanted, bare, needing)
+                                ? running(wanted, bare, needing, stopping)
                                 : down(down, conditions.values()),
-                scope(seen, wanted),
+                scope(seen, wanted + stopping.size()),
                 needing > 0,
                 concerns);
     }
@@ -70,7 +74,10 @@ public record Status(
                         VmConcerns.inWords(kinds.size() == 1 ? kinds.getFirst() : Condition.DOWN));
     }
 
-    private static String running(long wanted, long bare, long needing) {
+    private static String running(long wanted, long bare, long needing, List<VmName> stopping) {
+        if (!stopping.isEmpty() && bare == 0) {
+            return "%s %s shutting down".formatted(Phrase.list(stopping), Phrase.are(stopping));
+        }
         if (wanted == 0) {
             return "No VM is to run";
         }

@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /** VMs that are not well for a reason of their own. Those of which the same is true are one. */
 final class VmConcerns {
@@ -60,9 +61,24 @@ final class VmConcerns {
                 Cause.names(vms, conditions, false));
     }
 
+    static Concern stopping(Present vm, ClusterView view) {
+        var name = vm.vm().spec().name();
+        return new Concern(
+                "stopping/" + name,
+                Kind.VM,
+                Urgency.NONE,
+                Optional.empty(),
+                name + " is shutting down",
+                Explanation.of(vm, view),
+                "",
+                List.of(),
+                List.of());
+    }
+
     static String inWords(Condition condition) {
         return switch (condition) {
             case OFF -> "off";
+            case STOPPING -> "shutting down";
             case DOWN -> "down";
             case PERHAPS_DOWN -> "perhaps down";
             case STARTING -> "starting";

@@ -170,7 +170,7 @@ public final class Takeover {
         above.stayWhenFailed();
         leaveChain(qmp);
         legs.discard(replica.manifest().spec(), replica.right().epoch());
-        laps.lap("let the overlays go");
+        laps.lap("detached the disk overlays");
         return laps.all();
     }
 

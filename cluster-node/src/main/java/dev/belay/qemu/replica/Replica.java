@@ -51,6 +51,7 @@ public final class Replica {
     private final ReplicaEnd end;
     private final GuestNews news;
     private final StandStill standStill;
+    private final GuestSleep sleep;
     private final PowerButton button = new PowerButton(this);
     private final GuestClock clock = new GuestClock(this);
     private final GuestPauses pauses = new GuestPauses();
@@ -87,6 +88,7 @@ public final class Replica {
                         this::standsForDisk,
                         observer);
         this.standStill = new StandStill(this::qmp, this::giveUp, news::standsForDisk);
+        this.sleep = new GuestSleep(manifest.right(), this::qmp);
         this.files = files;
         this.remains = remains;
         this.leashes = new ReplicaLeashes(this);
@@ -352,6 +354,7 @@ public final class Replica {
             case StandStill.FOR_DISK -> news.foundPaused();
             case StandStill.SWITCHED_OFF -> news.switchedOff();
             case StandStill.GIVEN_UP -> giveUp();
+            case GuestSleep.SUSPENDED -> sleep.wake();
             case "prelaunch" -> {
                 // The process that started it died before it said cont: nobody will now.
                 log.warn("{} was never continued; it is ended", right());
@@ -364,7 +367,7 @@ public final class Replica {
     /** What is wrong with a guest that runs, as far as that can be seen; for people. */
     public Optional<String> trouble() {
         return isRunning() && !isHolder()
-                ? news.trouble().or(this::cutOff).or(media::trouble)
+                ? news.trouble().or(sleep::trouble).or(this::cutOff).or(media::trouble)
                 : Optional.empty();
     }
 
@@ -569,6 +572,9 @@ public final class Replica {
         public void onEvent(String name, JsonNode data) {
             news.onEvent(name, data);
             standStill.onEvent(name);
+            if (name.equals("SUSPEND")) {
+                sleep.wake();
+            }
             clock.onEvent(name, System.nanoTime());
             pauses.onEvent(name);
         }

@@ -1,0 +1,66 @@
+package dev.belay.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.belay.cli.Trust;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Path;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.Optional;
+import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+@Timeout(120)
+class HttpsRedirectTest {
+    private static final ActorTestKit KIT = ActorTestKit.create();
+
+    @AfterAll
+    static void close() {
+        KIT.shutdownTestKit();
+    }
+
+    @Test
+    void aBrowserIsRedirectedToHttpsAndAProgramIsNot(@TempDir Path folder) throws Exception {
+        var certificate = OwnCertificate.in(folder, "alpha", "127.0.0.1", Instant.now());
+        var server =
+                HttpServer.start(
+                                KIT.system(),
+                                new Endpoint(
+                                        "127.0.0.1",
+                                        0,
+                                        new Gate(Optional.empty()),
+                                        Optional.of(certificate.tls())),
+                                new FakeAdmin(),
+                                Limits.DEFAULT)
+                        .toCompletableFuture()
+                        .get();
+        var plain = URI.create("http://127.0.0.1:" + server.address().getPort() + "/");
+        try (var client =
+                HttpClient.newBuilder()
+                        .followRedirects(HttpClient.Redirect.NORMAL)
+                        .sslContext(Trust.only(Optional.of(certificate.fingerprint())))
+                        .build()) {
+            var page = client.send(HttpRequest.newBuilder(plain).build(), BodyHandlers.ofString());
+            assertThat(page.uri()).hasScheme("https");
+            assertThat(page.body()).contains("Belay");
+            var shown = (X509Certificate) page.sslSession().orElseThrow().getPeerCertificates()[0];
+            assertThat(shown.getExtendedKeyUsage())
+                    .as("serverAuth")
+                    .containsExactly("1.3.6.1.5.5.7.3.1");
+            assertThatThrownBy(() ->
+                            client.send(
+                                    HttpRequest.newBuilder(plain.resolve("/api/v1/vms")).build(),
+                                    BodyHandlers.ofString()))
+                    .isInstanceOf(IOException.class);
+        }
+    }
+}
