@@ -89,5 +89,10 @@ class SecureBootTest {
 
     private static void assertSecure(DebianServer server) throws Exception {
         assertThat(server.run("dmesg | grep secureboot:")).contains("Secure boot enabled");
+        assertThat(
+                        server.run(
+                                "cat %1$sdb-* %1$sKEK-* | grep -aoE '[A-Za-z0-9 ]+CA 2023'"
+                                        .formatted(VARIABLES)))
+                .contains("Windows UEFI CA 2023", "Microsoft UEFI CA 2023", "KEK 2K CA 2023");
     }
 }

@@ -27,6 +27,8 @@ import java.util.stream.Stream;
  *     guest's memory: they are there after a failover in lockstep, and gone after a cold start.
  *     With Secure Boot they are on one of its disks
  * @param cloudInit what its guest is told at its first start
+ * @param secureBoot2023 whether each start adds Microsoft's 2023 certificates if they are missing.
+ *     New VMs have them anyway
  */
 @RecordBuilder
 public record VmSpec(
@@ -46,7 +48,9 @@ public record VmSpec(
         GuestSystem system,
         List<CdromSpec> cdroms,
         Firmware firmware,
-        Optional<CloudInit> cloudInit)
+        Optional<CloudInit> cloudInit,
+        CloudNetwork cloudNetwork,
+        boolean secureBoot2023)
         implements VmSpecBuilder.With {
     public VmSpec {
         disks = List.copyOf(disks);
@@ -73,7 +77,9 @@ public record VmSpec(
                 GuestSystem.LINUX,
                 List.of(),
                 Firmware.BIOS,
-                Optional.empty());
+                Optional.empty(),
+                CloudNetwork.NONE,
+                false);
     }
 
     /**
@@ -123,9 +129,32 @@ public record VmSpec(
         return mirroredDisks().stream().filter(k -> disks.get(k).isFlash()).findFirst();
     }
 
-    /** The address that the user gave the first card that has one. */
+    /** The first address that the user gave. */
     public Optional<String> address() {
-        return nics.stream().flatMap(nic -> nic.address().stream()).findFirst();
+        return addresses().findFirst();
+    }
+
+    /** The guest's IP addresses, as far as the user gave them. */
+    public Stream<String> addresses() {
+        return Stream.concat(
+                nics.stream().flatMap(nic -> nic.address().stream()),
+                cloudNetwork.address().map(cidr -> cidr.replaceFirst("/.*", "")).stream());
+    }
+
+    /**
+     * Returns this specification with a value for {@link CloudNetwork#refreshNetwork}, if it uses
+     * cloud-init and leaves that open.
+     */
+    public VmSpec withDefaultRefresh(Optional<Boolean> refresh) {
+        return cloudInit.isEmpty() || cloudNetwork.refreshNetwork().isPresent()
+                ? this
+                : withCloudNetwork(
+                        new CloudNetwork(
+                                refresh,
+                                cloudNetwork.networkConfig(),
+                                cloudNetwork.address(),
+                                cloudNetwork.gateway(),
+                                cloudNetwork.dns()));
     }
 
     /** Whether the VM can run on one server only, as a local disk exists nowhere else. */

@@ -64,6 +64,9 @@ final class ImageCommand {
                                 "There is no new image: " + step.path("error").asText(), "");
                     }
                     if (step.path("done").asBoolean()) {
+                        if (step.has("warning")) {
+                            session.err().println("WARNING: " + step.path("warning").asText());
+                        }
                         tell(session, step, line);
                         return;
                     }

@@ -64,6 +64,11 @@ final class VmChangeCommand implements Callable<Integer> {
             description = "The new size of a mirrored disk, which never gets smaller")
     private Map<String, String> disks = new LinkedHashMap<>();
 
+    @Option(
+            names = "--secure-boot-2023",
+            description = "Add Microsoft's 2023 Secure Boot certificates at its next start")
+    private boolean secureBoot2023;
+
     @Override
     public Integer call() {
         var fields = fields();
@@ -91,6 +96,9 @@ final class VmChangeCommand implements Callable<Integer> {
         memory.ifPresent(value -> fields.put("memoryMiB", value));
         cpus.ifPresent(value -> fields.put("cpus", value));
         priority.ifPresent(value -> fields.put("priority", value));
+        if (secureBoot2023) {
+            fields.put("secureBoot2023", true);
+        }
         if (!disks.isEmpty()) {
             var sizes = fields.putArray("disks");
             disks.forEach((disk, size) -> sizes.addObject().put("name", disk).put("sizeMiB", size));

@@ -6,6 +6,7 @@ import dev.belay.backup.BackupDirectory;
 import dev.belay.cli.ApiClient.Answer;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -92,7 +93,7 @@ final class VmRestoreCommand implements Callable<Integer> {
             throw nameTaken(name);
         }
         verify(session, backup);
-        var spec = specification(backup);
+        var spec = specification(session, backup);
         var path = "/vms?start=" + !noStart;
         Answer answer;
         if (existing.isPresent()) {
@@ -214,7 +215,7 @@ final class VmRestoreCommand implements Callable<Integer> {
         }
     }
 
-    private ObjectNode specification(BackupDirectory backup) {
+    private ObjectNode specification(Session session, BackupDirectory backup) {
         // The backup may have been moved, or be mounted elsewhere.
         var spec =
                 backup.withImages(
@@ -228,6 +229,17 @@ final class VmRestoreCommand implements Callable<Integer> {
                         cloudInit.put("instance", spec.path("name").asText());
                     }
                     spec.put("name", name);
+                    var config =
+                            spec.at("/cloudInit/networkConfig").asText().toLowerCase(Locale.ROOT);
+                    boolean isBound =
+                            !spec.at("/cloudInit/refreshNetwork").asBoolean()
+                                    || spec.path("nics").findValuesAsText("mac").stream()
+                                            .anyMatch(config::contains);
+                    if (!keepMacs && spec.hasNonNull("cloudInit") && isBound) {
+                        session.err()
+                                .println(
+                                        "WARNING: This guest's network may be bound to its old MAC address. If it has no network, restore it with --keep-macs, or with -f and a new cloudInit.instance.");
+                    }
                     for (var nic : spec.path("nics")) {
                         if (!keepMacs && nic instanceof ObjectNode fields) {
                             fields.remove("mac");

@@ -218,6 +218,19 @@ final class Fields {
         return all;
     }
 
+    /** Reads a list for which a single value may stand. */
+    <T> List<T> oneOrMore(String field, int most, Function<Element, Optional<T>> reader) {
+        return get(field)
+                .filter(JsonNode::isValueNode)
+                .map(value -> reader.apply(new Element(value, 0, field)).stream().toList())
+                .orElseGet(() -> list(field, most, reader));
+    }
+
+    /** Whether a list is missing or has no elements. */
+    boolean isEmpty(String field) {
+        return node.path(field).isEmpty();
+    }
+
     /** An element of one of this object's lists. */
     record Element(JsonNode node, int index, String field) {}
 
@@ -270,7 +283,7 @@ final class Fields {
             if (known.contains(name) || passedOver.contains(name)) {
                 continue;
             }
-            var slip = YamlSlips.inWord(name);
+            var slip = YamlSlips.inWord(name).or(() -> OtherWords.advice(name, known));
             if (slip.isPresent()) {
                 fault(shown(name), slip.get());
                 continue;

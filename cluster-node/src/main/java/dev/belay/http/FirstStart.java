@@ -1,15 +1,17 @@
 package dev.belay.http;
 
-import dev.belay.http.Fields.Element;
 import dev.belay.model.CloudInit;
+import dev.belay.model.CloudNetwork;
+import dev.belay.model.VmSpec;
 import java.nio.charset.StandardCharsets;
-import java.util.Locale;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** The rules of {@code cloudInit} in a VM's specification. */
-final class FirstStart {
+record FirstStart(CloudInit cloudInit, CloudNetwork network) {
     /** All that is in a specification is stored with the VM, and sent with each of its orders. */
     private static final int MOST_BYTES = 16 * 1024;
 
@@ -17,29 +19,36 @@ final class FirstStart {
     private static final int MOST_INSTANCE = 63;
     private static final Pattern HOSTNAME =
             Pattern.compile("[a-zA-Z0-9]([a-zA-Z0-9.-]{0,251}[a-zA-Z0-9])?");
-    private static final Pattern KEY = Pattern.compile("(ssh|ecdsa|sk)-\\S+ [A-Za-z0-9+/=]+( .*)?");
-    private static final String KEY_FORM =
-            "the line of a .pub file, like 'ssh-ed25519 AAAA… you@host'";
+    private static final int MAX_DNS = 8;
 
-    private FirstStart() {}
-
-    static Optional<CloudInit> read(Fields vm) {
+    static Optional<FirstStart> read(Fields vm) {
         return vm.object("cloudInit").map(wish -> read(vm, wish));
     }
 
-    private static CloudInit read(Fields vm, Fields wish) {
+    private static FirstStart read(Fields vm, Fields wish) {
         var hostname =
                 wish.text(
                         "hostname",
                         253,
                         "letters, digits, '-' and '.'",
                         text -> HOSTNAME.matcher(text).matches());
-        var keys = wish.list("sshKeys", MOST_KEYS, element -> key(wish, element));
-        var userData = wish.lines("userData", MOST_BYTES).filter(text -> isKnown(wish, text));
+        var keys =
+                wish
+                        .oneOrMore("sshKeys", MOST_KEYS, element -> SshKeys.read(wish, element))
+                        .stream()
+                        .flatMap(List::stream)
+                        .toList();
+        var userData =
+                wish.lines("userData", MOST_BYTES).flatMap(text -> UserData.read(wish, text));
+        var network = network(vm, wish);
         var instance = wish.text("instance", MOST_INSTANCE);
         wish.refuseOthers();
         int size =
-                Stream.of(hostname.stream(), keys.stream(), userData.stream())
+                Stream.of(
+                                hostname.stream(),
+                                keys.stream(),
+                                userData.stream(),
+                                network.networkConfig().stream())
                         .flatMap(texts -> texts)
                         .mapToInt(text -> text.getBytes(StandardCharsets.UTF_8).length)
                         .sum();
@@ -49,29 +58,78 @@ final class FirstStart {
                     "expected %d bytes at most, but got %d: let the guest fetch the rest itself"
                             .formatted(MOST_BYTES, size));
         }
-        return new CloudInit(hostname, keys, userData, instance);
+        return new FirstStart(new CloudInit(hostname, keys, userData, instance), network);
     }
 
-    private static Optional<String> key(Fields wish, Element element) {
-        var text = element.node().isValueNode() ? element.node().asText().strip() : "";
-        if (KEY.matcher(text).matches()) {
-            return Optional.of(text);
+    private static CloudNetwork network(Fields vm, Fields wish) {
+        var address =
+                wish.text(
+                        "address",
+                        100,
+                        "an IP address with its prefix length, like 192.0.2.7/24",
+                        FirstStart::isCidr);
+        var gateway = wish.text("gateway", 100, "an IP address like 192.0.2.1", Addresses::isIp);
+        var dns =
+                wish
+                        .oneOrMore("dns", MAX_DNS, element -> Optional.of(element.node().asText()))
+                        .stream()
+                        .flatMap(text -> Stream.of(text.strip().split("[,\\s]+")))
+                        .toList();
+        if (dns.size() > MAX_DNS || !dns.stream().allMatch(Addresses::isIp)) {
+            wish.fault("dns", "expected up to %d IP addresses".formatted(MAX_DNS));
         }
-        // Not shown: it may be the private one.
-        wish.fault(element.field(), "expected " + KEY_FORM);
-        return Optional.empty();
+        var config = wish.lines("networkConfig", MOST_BYTES);
+        config.flatMap(UserData::networkFault).ifPresent(why -> wish.fault("networkConfig", why));
+        if (!wish.has("address") && (gateway.isPresent() || !dns.isEmpty())) {
+            wish.fault("address", "missing; gateway and dns need it");
+        }
+        if (address.isPresent() && config.isPresent()) {
+            wish.fault("address", "expected either address or networkConfig, but got both");
+        }
+        if (address.isPresent() && vm.isEmpty("nics")) {
+            wish.fault("address", "the VM has no NIC for it; add nics: [{bridge: br0}]");
+        }
+        if (address.isPresent()
+                && gateway.isPresent()
+                && address.get().contains(":") != gateway.get().contains(":")) {
+            wish.fault("gateway", "expected the same IP version as in address");
+        }
+        var refresh =
+                Optional.of(wish.flag("refreshNetwork", true))
+                        .filter(_ -> wish.has("refreshNetwork"));
+        return new CloudNetwork(refresh, config, address, gateway, dns);
     }
 
-    /** cloud-init passes over what it does not know, without a word to anybody. */
-    private static boolean isKnown(Fields wish, String text) {
-        var start = text.toLowerCase(Locale.ROOT);
-        boolean known =
-                Stream.of("#", "content-type:", "mime-version:").anyMatch(start::startsWith);
-        if (!known) {
-            wish.fault(
-                    "userData",
-                    "expected it to begin with #cloud-config or #!, or cloud-init passes over it");
+    private static boolean isCidr(String text) {
+        var parts = text.split("/", -1);
+        return parts.length == 2
+                && Addresses.isIp(parts[0])
+                && parts[1].matches("[1-9][0-9]{0,2}")
+                && Integer.parseInt(parts[1]) <= (text.contains(":") ? 128 : 32);
+    }
+
+    /**
+     * Tells what the guest will ignore. These are no errors, because existing VM files and backups
+     * may contain them.
+     */
+    static List<String> warnings(VmSpec spec) {
+        var found = new ArrayList<String>();
+        spec.cloudInit()
+                .ifPresent(cloudInit -> {
+                    cloudInit
+                            .userData()
+                            .flatMap(UserData::flaw)
+                            .ifPresent(why -> found.add("cloudInit.userData: " + why + "."));
+                    for (int k = 0; k < cloudInit.sshKeys().size(); k++) {
+                        var field = "cloudInit.sshKeys[%d]: ".formatted(k);
+                        SshKeys.flaw(cloudInit.sshKeys().get(k))
+                                .ifPresent(why -> found.add(field + why + "."));
+                    }
+                });
+        if (!found.isEmpty()) {
+            found.add(
+                    "cloud-init runs once. If the VM has started already, also set a new cloudInit.instance when you fix this.");
         }
-        return known;
+        return found;
     }
 }

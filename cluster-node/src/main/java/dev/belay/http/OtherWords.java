@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /** What other products call a field, so that whoever comes from there is told its name here. */
@@ -19,33 +20,53 @@ final class OtherWords {
             Map.of(
                     Place.VM,
                     words(
-                            "name: vmname, hostname, title, id, metadata",
-                            "cpus: cpu, vcpu, vcpus, cores, smp, processors, numcpus, cpucount, cpucores, sockets",
-                            "memoryMiB: memory, mem, ram, memorymb, memsize, maxmem, maxmemory, memorygb, memorygib",
-                            "disks: disk, drive, drives, volume, volumes, storage, hdd, harddisk, harddisks, image, imagepath, disksize",
-                            "cdroms: cdrom, iso, dvd, installer",
-                            "nics: nic, net, network, networks, interface, interfaces, networkinterfaces, ethernet, bridge, netdev, vif, ports",
-                            "kernel: vmlinuz, kernelpath",
-                            "initrd: ramdisk, initramfs, initrdpath",
-                            "commandLine: cmdline, append, args, kernelargs, bootargs, kernelparams, extra",
-                            "placement: host, hosts, server, servers, node, nodes, affinity",
-                            "level: ha, sla, protection, replication, faulttolerance"),
+                            "name = vmname, hostname, title, id, metadata",
+                            "cpus = cpu, vcpu, vcpus, cores, smp, processors, numcpus, cpucount, cpucores, sockets",
+                            "memoryMiB = memory, mem, ram, memorymb, memsize, maxmem, maxmemory, memorygb, memorygib",
+                            "disks = disk, drive, drives, volume, volumes, storage, hdd, harddisk, harddisks, image, imagepath, disksize",
+                            "cdroms = cdrom, iso, dvd, installer",
+                            "nics = nic, net, network, networks, interface, interfaces, networkinterfaces, ethernet, bridge, netdev, vif, ports",
+                            "kernel = vmlinuz, kernelpath",
+                            "initrd = ramdisk, initramfs, initrdpath",
+                            "commandLine = cmdline, append, args, kernelargs, bootargs, kernelparams, extra",
+                            "placement = host, hosts, server, servers, node, nodes, affinity",
+                            "level = ha, sla, protection, replication, faulttolerance"),
                     Place.DISK,
                     words(
-                            "name: id, label, target, device, dev",
-                            "kind: type, storage, pool",
-                            "path: file, filename, location, volume",
-                            "image: imagepath, source, src, base, backingfile, template, clone",
-                            "format: driver, imageformat, diskformat",
-                            "sizeMiB: size, capacity, disksize, sizegb, sizegib, sizemb",
-                            "readOnly: ro, readonlydisk"),
+                            "name = id, label, target, device, dev",
+                            "kind = type, storage, pool",
+                            "path = file, filename, location, volume",
+                            "image = imagepath, source, src, base, backingfile, template, clone",
+                            "format = driver, imageformat, diskformat",
+                            "sizeMiB = size, capacity, disksize, sizegb, sizegib, sizemb",
+                            "readOnly = ro, readonlydisk"),
                     Place.NIC,
                     words(
-                            "bridge: network, source, switch, vswitch, vmbr, br, link, net, parent, name",
-                            "mac: macaddress, macaddr, hwaddr, hwaddress, ethernetaddress",
-                            "address: ip, ipaddress, ipaddr, ipv4, ipv6, addresses"),
+                            "bridge = network, source, switch, vswitch, vmbr, br, link, net, parent, name",
+                            "mac = macaddress, macaddr, hwaddr, hwaddress, ethernetaddress",
+                            "address = ip, ipaddress, ipaddr, ipv4, ipv6, addresses"),
                     Place.OTHER,
                     Map.of());
+
+    /** Advice for fields that have no direct equivalent, by a field that identifies the object. */
+    private static final Map<String, Map<String, String>> ADVICE =
+            Map.of(
+                    "bridge",
+                            words(
+                                    "create a bridge for each VLAN on the servers, and name that in 'bridge' = vlan, vlanid, vlantag, tag, trunks",
+                                    "set it in the guest, or by DHCP = mtu",
+                                    "write it in cloudInit, beside address = gateway, gw, dns"),
+                    "firmware",
+                            words(
+                                    "write firmware: uefi-secure = secureboot, enablesecureboot, preenrolledkeys",
+                                    "write firmware: bios, uefi or uefi-secure = bios, uefi, efi, ovmf, efidisk, generation, loader",
+                                    "write it inside cloudInit = sshkeys, userdata, networkconfig"),
+                    "sshKeys",
+                            words(
+                                    "write sshKeys = sshauthorizedkeys, authorizedkeys, sshkey, sshpublickeys, publickeys, keys",
+                                    "write address and gateway, or networkConfig = ip, ipconfig, ipaddress, addresses, network, networkdata",
+                                    "write dns = nameserver, nameservers",
+                                    "write it inside userData, below #cloud-config = user, users, password, packages, runcmd, writefiles"));
 
     private static final long KIB = 1024;
 
@@ -87,6 +108,15 @@ final class OtherWords {
         }
         return Optional.ofNullable(WORDS.getOrDefault(place, Map.of()).get(plain))
                 .map(field -> field.equals("path") && isMade(object) ? "image" : field);
+    }
+
+    /** Returns the fault for an unknown field about which there is advice. */
+    static Optional<String> advice(String theirs, Set<String> known) {
+        return known.stream()
+                .flatMap(field ->
+                        Stream.ofNullable(ADVICE.getOrDefault(field, Map.of()).get(plain(theirs))))
+                .findFirst()
+                .map("unknown field; "::concat);
     }
 
     /** Whether a disk is one that Belay makes: its file is what it begins as. */
@@ -190,7 +220,7 @@ final class OtherWords {
         return Map.ofEntries(
                 Stream.of(lines)
                         .flatMap(line -> {
-                            var parts = line.split(": ", 2);
+                            var parts = line.split(" = ", 2);
                             return List.of(parts[1].split(", ")).stream()
                                     .map(theirs -> Map.entry(theirs, parts[0]));
                         })

@@ -38,6 +38,7 @@ final class SpecDifferences {
     private static VmSpec settled(VmSpec wish, VmSpec vm) {
         var made = vm.disks();
         return wish.withScreen(wish.screen().or(vm::screen))
+                .withDefaultRefresh(vm.cloudNetwork().refreshNetwork())
                 .withDisks(
                         IntStream.range(0, wish.disks().size())
                                 .mapToObj(k -> {

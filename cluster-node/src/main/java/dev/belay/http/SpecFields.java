@@ -34,6 +34,17 @@ final class SpecFields {
         var shutdown = fields.remove("shutdown");
         fields.set("onPowerOff", shutdown.get("onPowerOff"));
         fields.set("shutdownSeconds", shutdown.get("seconds"));
+        // Fields that 0.2.0 does not know appear only when they are set, so that it accepts the
+        // result as input.
+        for (var field : fields.remove("cloudNetwork").properties()) {
+            var value = field.getValue();
+            if (!value.isNull() && !(value.isArray() && value.isEmpty())) {
+                fields.withObjectProperty("cloudInit").set(field.getKey(), value);
+            }
+        }
+        if (!spec.secureBoot2023()) {
+            fields.remove("secureBoot2023");
+        }
         return fields;
     }
 

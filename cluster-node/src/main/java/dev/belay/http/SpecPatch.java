@@ -1,6 +1,7 @@
 package dev.belay.http;
 
 import dev.belay.model.DiskSpec;
+import dev.belay.model.Firmware;
 import dev.belay.model.VmSpec;
 import java.util.HashMap;
 import java.util.List;
@@ -18,7 +19,8 @@ record SpecPatch(
         Optional<Integer> cpus,
         Optional<Integer> memoryMiB,
         Optional<Integer> priority,
-        Map<String, Integer> disks) {
+        Map<String, Integer> disks,
+        Optional<Boolean> secureBoot2023) {
     private record Size(String disk, int sizeMiB) {}
 
     static SpecPatch read(HttpEntity.Strict body) {
@@ -43,7 +45,9 @@ record SpecPatch(
                                         Optional.of(SpecReader.LEAST_MEMORY_MIB)))
                         .filter(_ -> fields.has("memoryMiB")),
                 number(fields, "priority", 0, 1000),
-                sizes);
+                sizes,
+                Optional.of(fields.flag("secureBoot2023", false))
+                        .filter(_ -> fields.has("secureBoot2023")));
     }
 
     private static Optional<Integer> number(Fields fields, String name, int least, int most) {
@@ -62,7 +66,15 @@ record SpecPatch(
         for (var disk : disks.keySet()) {
             refuseUnlessMade(spec, disk);
         }
-        return spec.withCpus(cpus.orElse(spec.cpus()))
+        if (secureBoot2023.orElse(false) && spec.firmware() != Firmware.UEFI_SECURE) {
+            throw RequestBody.invalid(
+                    Problem.Code.INVALID_BODY,
+                    List.of(
+                            new SpecParser.Fault(
+                                    "secureBoot2023", "only with firmware: uefi-secure")));
+        }
+        return spec.withSecureBoot2023(secureBoot2023.orElse(spec.secureBoot2023()))
+                .withCpus(cpus.orElse(spec.cpus()))
                 .withMemoryMiB(memoryMiB.orElse(spec.memoryMiB()))
                 .withDisks(spec.disks().stream().map(this::resized).toList())
                 .withPriority(priority.orElse(spec.priority()));

@@ -5,6 +5,7 @@ import dev.belay.http.Fields.Element;
 import dev.belay.http.SpecParser.Fault;
 import dev.belay.model.CardModel;
 import dev.belay.model.CdromSpec;
+import dev.belay.model.CloudNetwork;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.DiskBus;
 import dev.belay.model.DiskKind;
@@ -110,7 +111,11 @@ final class SpecReader {
         unique("cdroms", cdroms.stream().map(CdromSpec::name).toList());
         refuseTooManyPorts(disks, cdroms);
         var firmware = vm.choice("firmware", Choice.FIRMWARE).orElse(Firmware.BIOS);
-        var cloudInit = FirstStart.read(vm);
+        boolean secureBoot2023 = vm.flag("secureBoot2023", false);
+        if (secureBoot2023 && firmware != Firmware.UEFI_SECURE) {
+            vm.fault("secureBoot2023", "only with firmware: uefi-secure");
+        }
+        var firstStart = FirstStart.read(vm);
         vm.refuseOthers(wasShown ? SHOWN : Set.of());
         return VmSpec.of(name, memory)
                 .withCpus(cpus)
@@ -127,7 +132,9 @@ final class SpecReader {
                 .withSystem(system)
                 .withCdroms(cdroms)
                 .withFirmware(firmware)
-                .withCloudInit(cloudInit);
+                .withSecureBoot2023(secureBoot2023)
+                .withCloudInit(firstStart.map(FirstStart::cloudInit))
+                .withCloudNetwork(firstStart.map(FirstStart::network).orElse(CloudNetwork.NONE));
     }
 
     /** CD drives and SATA disks stand at the same controller. */

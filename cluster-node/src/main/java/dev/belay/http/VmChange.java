@@ -45,6 +45,7 @@ record VmChange(Admin admin, VmCreation creation) {
                                             .orElse(disk))
                             .toList();
             return spec.withDisks(disks)
+                    .withDefaultRefresh(now.cloudNetwork().refreshNetwork())
                     .withScreen(
                             spec.screen()
                                     .filter(wanted -> wanted != now.hasScreen())

@@ -46,6 +46,8 @@ record VmCreation(
     /** The cluster's first version whose nodes know of screens. */
     private static final int SCREENS_SINCE = 2;
 
+    private static final int CLOUD_NETWORK_SINCE = 3;
+
     /** Carries a wish to a VM's entity. */
     interface Requests {
         CompletionStage<VmState> carry(VmName vm, VmInput.Request request);
@@ -162,7 +164,10 @@ record VmCreation(
     /** A new VM has a screen, unless its user wants none or a node is too old to know of any. */
     private VmSpec withUsualHardware(VmSpec spec) {
         boolean areKnown = admin.versions().version() >= SCREENS_SINCE;
-        return spec.withScreen(spec.screen().or(() -> Optional.of(true).filter(_ -> areKnown)));
+        return spec.withScreen(spec.screen().or(() -> Optional.of(true).filter(_ -> areKnown)))
+                .withDefaultRefresh(
+                        Optional.of(true)
+                                .filter(_ -> admin.versions().version() >= CLOUD_NETWORK_SINCE));
     }
 
     /**
@@ -241,6 +246,7 @@ record VmCreation(
                         TakenAddresses.warnings(
                                 spec, Stream.concat(others, together.stream()), caller),
                         TakenByOthers.warnings(spec, admin.vms()),
+                        FirstStart.warnings(spec),
                         ServerFit.warnings(spec, answers))
                 .flatMap(List::stream)
                 .toList();

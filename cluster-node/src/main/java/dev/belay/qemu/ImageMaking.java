@@ -1,7 +1,9 @@
 package dev.belay.qemu;
 
 import dev.belay.model.ClusterImage;
+import dev.belay.model.Firmware;
 import dev.belay.qemu.backup.ImageSaving;
+import dev.belay.qemu.disk.BootLayout;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.ImageSource;
 import dev.belay.qemu.disk.ImageSource.Source;
@@ -16,6 +18,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
@@ -173,7 +176,15 @@ final class ImageMaking implements GuestLine {
             }
             throw new HypervisorException(refusal.get(), false);
         }
-        news.tell(Map.of("done", true, "server", settings.serverName(), "name", name));
+        var line =
+                new HashMap<String, Object>(
+                        Map.of("done", true, "server", settings.serverName(), "name", name));
+        if (!source.medium()) {
+            BootLayout.of(settings, images.paths().file(image).toString(), "qcow2")
+                    .mismatch(Firmware.BIOS)
+                    .ifPresent(why -> line.put("warning", "This image " + why));
+        }
+        news.tell(line);
     }
 
     @Override

@@ -7,6 +7,7 @@ import dev.belay.model.Level;
 import dev.belay.model.NicSpec;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.qemu.disk.BootLayout;
 import dev.belay.qemu.disk.ImageCheck;
 import dev.belay.qemu.disk.ImagePaths;
 import dev.belay.qemu.disk.LegPaths;
@@ -26,6 +27,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Pattern;
 
 /** What stops a spec from running on this server. */
@@ -33,6 +35,7 @@ public final class SpecCheck {
     private static final Pattern MAC = Pattern.compile("([0-9a-fA-F]{2}:){5}[0-9a-fA-F]{2}");
     private static final Pattern INTERFACE = Pattern.compile("[A-Za-z0-9_.-]{1,15}");
     private static final Pattern DISK_NAME = Pattern.compile("[A-Za-z0-9-]{1,40}");
+    private static final int GUEST_MTU = 1500;
     private static final Epoch LARGE_EPOCH = new Epoch(1_000_000);
 
     private final QemuSettings settings;
@@ -146,8 +149,13 @@ public final class SpecCheck {
                 .ifPresent(problems::add);
         for (var drive : spec.cdroms()) {
             drive.image()
-                    .ifPresent(path ->
-                            readable("medium of the drive '" + drive.name() + "'", path, problems));
+                    .filter(path ->
+                            !readable("medium of the drive '" + drive.name() + "'", path, problems))
+                    .ifPresent(_ ->
+                            problems.add(
+                                    problems.removeLast()
+                                            + " An existing VM can start without it: belay vm eject %s %s."
+                                                    .formatted(spec.name(), drive.name())));
         }
         for (var nic : spec.nics()) {
             if (!Taps.isBridge(nic.bridge())) {
@@ -188,6 +196,11 @@ public final class SpecCheck {
             for (var disk : spec.disks()) {
                 look(spec.name(), withFormat(disk), problems, warnings);
             }
+            checkFirmware(spec, problems, warnings);
+            spec.nics().stream()
+                    .map(NicSpec::bridge)
+                    .distinct()
+                    .forEach(bridge -> smallMtu(bridge).ifPresent(warnings::add));
             for (var drive : spec.cdroms()) {
                 drive.image()
                         .flatMap(path -> images.unfitMedium(drive.name(), path))
@@ -195,6 +208,35 @@ public final class SpecCheck {
             }
         }
         return new Fitness(problems, warnings, Map.of());
+    }
+
+    private void checkFirmware(VmSpec spec, List<String> problems, List<String> warnings) {
+        if (spec.boot().isPresent() || spec.disks().getFirst().path().isEmpty()) {
+            return;
+        }
+        var disk = withFormat(spec.disks().getFirst());
+        var layout = BootLayout.of(settings, disk.path().orElseThrow(), disk.format());
+        // With an ISO, somebody may be about to install another system.
+        boolean isCertain =
+                layout == BootLayout.UEFI_ONLY
+                        && spec.cdroms().stream().allMatch(drive -> drive.image().isEmpty());
+        layout.mismatch(spec.firmware())
+                .map(why -> "The disk '%s' %s".formatted(disk.name(), why))
+                .ifPresent((isCertain ? problems : warnings)::add);
+    }
+
+    private static Optional<String> smallMtu(String bridge) {
+        try {
+            int mtu =
+                    Integer.parseInt(
+                            Files.readString(Path.of("/sys/class/net", bridge, "mtu")).strip());
+            return Optional.of(
+                            "Its bridge '%s' has an MTU of %d, and guests assume %d. Set the MTU in the guest or by DHCP, or large packets are lost."
+                                    .formatted(bridge, mtu, GUEST_MTU))
+                    .filter(_ -> mtu < GUEST_MTU);
+        } catch (IOException _) {
+            return Optional.empty();
+        }
     }
 
     private void look(VmName vm, DiskSpec disk, List<String> problems, List<String> warnings) {
@@ -258,7 +300,12 @@ public final class SpecCheck {
             return;
         }
         if (disk.writesToPath() && !Files.isWritable(Path.of(path))) {
-            problems.add("The " + what + " " + path + " cannot be written by this node.");
+            problems.add(
+                    "The "
+                            + what
+                            + " "
+                            + path
+                            + " cannot be written by this node. If the guest only reads it, add readOnly: true; an ISO belongs in cdroms. Otherwise mount it read-write.");
             return;
         }
         switch (format(disk, path)) {

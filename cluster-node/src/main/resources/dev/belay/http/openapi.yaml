@@ -1216,6 +1216,7 @@ components:
         cdroms: {type: array, items: {$ref: '#/components/schemas/CdromWish'}}
         firmware: {type: string, description: 'what boots it: bios (when left out), uefi, or uefi-secure, which is UEFI with Secure Boot and not for level system'}
         cloudInit: {$ref: '#/components/schemas/CloudInitWish'}
+        secureBoot2023: {type: boolean, description: 'true: each start adds Microsoft''s 2023 Secure Boot certificates if they are missing'}
         priority: {type: integer, format: int32, minimum: 0, maximum: 1000, description: '100 when left out; the higher comes first when there is not room for all, or many start'}
         placement: {$ref: '#/components/schemas/Placement'}
         kernel: {type: string, description: boot a Linux kernel directly; needs initrd. Without it the VM boots from its first disk}
@@ -1278,6 +1279,7 @@ components:
       properties:
         done: {type: boolean}
         percent: {type: integer, format: int32}
+        warning: {type: string, description: 'what a VM needs to boot from it'}
         error: {type: string, description: 'why there is no image; nothing of it is left'}
         server: {type: string, description: the one that has it}
         name: {type: string}
@@ -1332,6 +1334,11 @@ components:
         sshKeys: {type: array, items: {type: string}, description: 'public keys that may log in'}
         userData: {type: string, description: 'in cloud-init''s own words, beginning with #cloud-config, or a script'}
         instance: {type: string, description: 'what cloud-init knows the guest by: it does all this once for each. The VM''s name when left out'}
+        address: {type: string, description: 'a static address for the first NIC, like 192.0.2.7/24'}
+        gateway: {type: string}
+        dns: {type: array, items: {type: string}}
+        networkConfig: {type: string, description: 'instead of address: cloud-init''s network configuration, version 1 or 2'}
+        refreshNetwork: {type: boolean, description: 'configure the network at every boot; the default for new VMs'}
     Medium:
       type: object
       required: [image]
@@ -1358,6 +1365,7 @@ components:
         cpus: {type: integer, format: int32, minimum: 1, maximum: 64}
         memoryMiB: {$ref: '#/components/schemas/Size'}
         priority: {type: integer, format: int32, minimum: 0, maximum: 1000, description: also while it runs}
+        secureBoot2023: {type: boolean, description: 'true: each start adds Microsoft''s 2023 Secure Boot certificates if they are missing'}
         disks:
           type: array
           description: new sizes of disks, which never get smaller
@@ -1427,6 +1435,7 @@ components:
         cdroms: {type: array, items: {$ref: '#/components/schemas/Cdrom'}}
         firmware: {type: string, enum: [BIOS, UEFI, UEFI_SECURE, null], nullable: true}
         cloudInit: {allOf: [{$ref: '#/components/schemas/CloudInit'}]}
+        secureBoot2023: {type: boolean, description: 'true: each start adds Microsoft''s 2023 Secure Boot certificates if they are missing'}
         placement: {allOf: [{$ref: '#/components/schemas/Placement'}]}
         kernel: {type: string, nullable: true}
         initrd: {type: string, nullable: true}
@@ -1443,6 +1452,11 @@ components:
         sshKeys: {type: array, items: {type: string}}
         userData: {type: string, nullable: true}
         instance: {type: string, nullable: true}
+        address: {type: string}
+        gateway: {type: string}
+        dns: {type: array, items: {type: string}}
+        networkConfig: {type: string}
+        refreshNetwork: {type: boolean}
     Progress:
       type: object
       nullable: true

@@ -51,6 +51,8 @@ public final class ImageCheck {
                                 "%s looks like a qcow2 image. If it is one, write format: qcow2; if a guest wrote that into its raw disk, write format: raw."
                                         .formatted(what(disk, path)));
                 case ImageContent.Qcow2 _ -> new Format("qcow2");
+                case ImageContent.Differencing _ ->
+                        new Unfit(what(disk, path) + " " + ImageContent.Differencing.WHY);
                 // A volume may hold anything, and none is downloaded.
                 case ImageContent.Foreign(var what, var remedy) when !path.startsWith("/dev/") ->
                         new Unfit(
@@ -150,6 +152,7 @@ public final class ImageCheck {
                         Optional.of("is a qcow2 image. Make it a disk of the VM instead.");
                 case ImageContent.Foreign(var what, var remedy) ->
                         Optional.of("is %s. On this server: %s".formatted(what, remedy));
+                case ImageContent.Differencing _ -> Optional.of("is a VHD, not an ISO.");
                 case ImageContent.Other _ -> end.trouble(file, "raw");
             };
         } catch (IOException e) {

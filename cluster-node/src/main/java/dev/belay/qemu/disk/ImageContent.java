@@ -24,6 +24,13 @@ public sealed interface ImageContent {
      */
     record Foreign(String what, String remedy) implements ImageContent {}
 
+    /** A VHD that holds only the changes to a parent, as a Hyper-V checkpoint does. */
+    record Differencing() implements ImageContent {
+        static final String REMEDY =
+                "Merge it with its parent first: in Hyper-V delete the checkpoint or use Merge-VHD; in XenServer export the whole disk.";
+        static final String WHY = "is a differencing VHD, which lacks its parent's data. " + REMEDY;
+    }
+
     /** Nothing that is known: a raw disk is made of anything. */
     record Other() implements ImageContent {}
 
@@ -40,6 +47,10 @@ public sealed interface ImageContent {
         // Version 1 has the same mark, and is another format.
         if (begins(head, 0, "QFI\u00fb") && !begins(head, 0, Known.QCOW.mark)) {
             return new Qcow2();
+        }
+        // QEMU would read zeros in place of its parent.
+        if (begins(head, 0, Known.VHD.mark) && begins(head, 60, "\0\0\0\4")) {
+            return new Differencing();
         }
         for (var known : Known.values()) {
             if (begins(head, known.at, known.mark)) {

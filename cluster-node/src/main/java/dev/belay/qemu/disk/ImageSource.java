@@ -54,6 +54,8 @@ public final class ImageSource {
         var told =
                 switch (content) {
                     case ImageContent.Qcow2 _ -> info(file, "-f", "qcow2");
+                    case ImageContent.Differencing _ ->
+                            throw refusal(file, ImageContent.Differencing.WHY);
                     case ImageContent.Other _ -> info(file, "-f", "raw");
                     // Its mark tells qemu-img what it is; no guest wrote that.
                     case ImageContent.Foreign _ -> info(file);
@@ -151,6 +153,13 @@ public final class ImageSource {
             }
         } catch (JsonProcessingException e) {
             // What it said instead is told below.
+        }
+        if (said.output().contains("Operation not supported")
+                && file.toString().matches("(?i).*\\.a?vhdx")) {
+            throw refusal(
+                    file,
+                    "is a VHDX that QEMU cannot read, most likely a differencing one. %s",
+                    ImageContent.Differencing.REMEDY);
         }
         throw refusal(
                 file,

@@ -117,6 +117,7 @@ public final class LegFiles {
                         && (past.fresh().isEmpty() || paths.legs(vm).isEmpty());
         if (!past.ran() && (neverMade || LegMarks.isUnused(mark))) {
             made.first(vm, epoch, disks);
+            enrollCertificates(spec, past);
             return;
         }
         for (var disk : disks) {
@@ -138,6 +139,26 @@ public final class LegFiles {
         marks.touched(vm);
         made.later(vm, disks.stream().filter(disk -> past.fresh().contains(disk.name())).toList());
         made.enlarge(vm, disks);
+        enrollCertificates(spec, past);
+    }
+
+    /**
+     * New Secure Boot variables get the current certificates; existing or restored ones only on
+     * request.
+     */
+    private void enrollCertificates(VmSpec spec, Past past) throws IOException {
+        for (var disk : spec.disks()) {
+            boolean isNew = !past.ran() || past.fresh().contains(disk.name());
+            if (disk.isFlash()
+                    && (spec.secureBoot2023()
+                            || (isNew
+                                    && disk.path()
+                                            .equals(
+                                                    Optional.of(
+                                                            uefi.firstVariables().toString()))))) {
+                UefiVariables.enroll(paths.leg(spec.name(), disk));
+            }
+        }
     }
 
     /** Wherever such a disk should be and is not, its image would be an older state of it. */

@@ -1,14 +1,13 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.model.CloudInit;
-import dev.belay.model.VmName;
+import dev.belay.model.CloudNetwork;
+import dev.belay.model.VmSpec;
 import dev.belay.qemu.qmp.QmpClient;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -41,22 +40,59 @@ public final class SeedMedium {
     public static void write(Replica replica) throws IOException {
         var spec = replica.manifest().spec();
         if (spec.cloudInit().isPresent()) {
-            Files.write(replica.files().seed(), of(spec.name(), spec.cloudInit().orElseThrow()));
+            Files.write(replica.files().seed(), of(spec));
         }
     }
 
-    static byte[] of(VmName vm, CloudInit wish) {
+    static byte[] of(VmSpec spec) {
+        var vm = spec.name();
+        var wish = spec.cloudInit().orElseThrow();
+        var network = spec.cloudNetwork();
         // JSON is YAML, which is what is expected here.
         var about = QmpClient.arguments().put("instance-id", wish.instance().orElse(vm.value()));
         about.put("local-hostname", wish.hostname().orElse(vm.value()));
         wish.sshKeys().forEach(about.putArray("public-keys")::add);
-        return image(
-                new TreeMap<>(
-                        Map.of(
-                                "META-DATA",
-                                bytes(about.toString()),
-                                "USER-DATA",
-                                bytes(wish.userData().orElse("#cloud-config\n")))));
+        var files = new TreeMap<String, byte[]>();
+        files.put("META-DATA", bytes(about.toString()));
+        // cloud-init warns about a header alone. Older VMs keep it, as a 0.2.0 node may run their
+        // other copy.
+        files.put(
+                "USER-DATA",
+                bytes(
+                        wish.userData()
+                                .orElse(
+                                        network.equals(CloudNetwork.NONE)
+                                                ? "#cloud-config\n"
+                                                : "#cloud-config\n{}\n")));
+        if (network.refreshNetwork().orElse(false)) {
+            files.put(
+                    "VENDOR-DATA",
+                    bytes(
+                            "#cloud-config\nupdates: {network: {when: [boot-new-instance, boot]}}\n"));
+        }
+        network.networkConfig()
+                .or(() -> network.address().map(address -> staticAddress(spec, address)))
+                .ifPresent(config -> files.put("NETWORK-CONFIG", bytes(config)));
+        return image(files);
+    }
+
+    /** Uses version 1 of the format, which every distribution understands. */
+    private static String staticAddress(VmSpec spec, String address) {
+        var network = spec.cloudNetwork();
+        var config = QmpClient.arguments().put("version", 1);
+        var subnet =
+                config.putArray("config")
+                        .addObject()
+                        .put("type", "physical")
+                        .put("name", "eth0")
+                        .put("mac_address", spec.nics().getFirst().mac())
+                        .putArray("subnets")
+                        .addObject()
+                        .put("type", address.contains(":") ? "static6" : "static")
+                        .put("address", address);
+        network.gateway().ifPresent(gateway -> subnet.put("gateway", gateway));
+        network.dns().forEach(server -> subnet.withArrayProperty("dns_nameservers").add(server));
+        return config.toString();
     }
 
     private static byte[] bytes(String text) {

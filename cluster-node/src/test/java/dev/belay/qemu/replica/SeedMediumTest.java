@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.model.CloudInit;
+import dev.belay.model.CloudNetwork;
+import dev.belay.model.NicSpec;
 import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -22,7 +25,9 @@ class SeedMediumTest {
     private static final String SCRIPT = "#!/bin/sh\n" + "echo ü\n".repeat(1000);
 
     private static ByteBuffer medium(CloudInit wish) {
-        return ByteBuffer.wrap(SeedMedium.of(new VmName("web"), wish))
+        return ByteBuffer.wrap(
+                        SeedMedium.of(
+                                VmSpec.of(new VmName("web"), 64).withCloudInit(Optional.of(wish))))
                 .order(ByteOrder.LITTLE_ENDIAN);
     }
 
@@ -84,5 +89,28 @@ class SeedMediumTest {
 
         assertThat(files(medium(wish)).get("META-DATA.;1"))
                 .contains("\"instance-id\":\"old\"", "\"local-hostname\":\"web\"");
+    }
+
+    @Test
+    void onlyANewVmGetsNetworkFilesAndTheyFollowItsMac() {
+        var wish = new CloudInit(Optional.empty(), List.of(), Optional.empty(), Optional.empty());
+        var spec =
+                VmSpec.of(new VmName("web"), 64)
+                        .withCloudInit(Optional.of(wish))
+                        .withNics(
+                                List.of(new NicSpec("br0", "52:54:00:00:00:07", Optional.empty())))
+                        .withCloudNetwork(
+                                new CloudNetwork(
+                                        Optional.of(true),
+                                        Optional.empty(),
+                                        Optional.of("192.0.2.7/24"),
+                                        Optional.of("192.0.2.1"),
+                                        List.of()));
+        var files = files(ByteBuffer.wrap(SeedMedium.of(spec)).order(ByteOrder.LITTLE_ENDIAN));
+        assertThat(files.get("NETWORK-CONFIG.;1"))
+                .contains("52:54:00:00:00:07", "192.0.2.7/24", "192.0.2.1");
+        assertThat(files.get("VENDOR-DATA.;1")).contains("boot]");
+        assertThat(files).containsEntry("USER-DATA.;1", "#cloud-config\n{}\n");
+        assertThat(files(medium(wish))).containsEntry("USER-DATA.;1", "#cloud-config\n").hasSize(4);
     }
 }

@@ -3,6 +3,7 @@ package dev.belay.persistence.kryo;
 import dev.belay.model.CardModel;
 import dev.belay.model.CdromSpec;
 import dev.belay.model.CloudInit;
+import dev.belay.model.CloudNetwork;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.Desired;
 import dev.belay.model.DiskBus;
@@ -32,7 +33,7 @@ public final class ModelTypes implements KryoTypes {
         registry.part(102, Epoch.class);
         registry.part(103, Incarnation.class);
         registry.part(104, RunRight.class);
-        registry.growing(105, UsualVm.SPEC, 11, 17);
+        registry.growing(105, UsualVm.SPEC, 11, 17, 19);
         registry.growing(106, UsualVm.DISK, 6, 7);
         registry.growing(107, UsualVm.NIC, 3, 4);
         registry.growing(108, UsualVm.BOOT, 3);
@@ -52,6 +53,7 @@ public final class ModelTypes implements KryoTypes {
         registry.part(122, CdromSpec.class);
         registry.part(123, Firmware.class);
         registry.part(124, CloudInit.class);
+        registry.part(125, CloudNetwork.class);
         registry.part(130, ClusterImage.class);
         registry.since(2, ClusterImage.class);
         registry.part(131, StoredBackup.class);

@@ -134,7 +134,12 @@ final class VmChanges {
         add(fields, "system", now.system() == wish.system());
         add(fields, "CD drives", drives(now).equals(drives(wish)));
         add(fields, "firmware", now.firmware() == wish.firmware());
-        add(fields, "words for cloud-init", now.cloudInit().equals(wish.cloudInit()));
+        add(
+                fields,
+                "cloud-init data",
+                now.cloudInit().equals(wish.cloudInit())
+                        && now.cloudNetwork().equals(wish.cloudNetwork()));
+        add(fields, "Secure Boot certificates", now.secureBoot2023() == wish.secureBoot2023());
         if (fields.isEmpty()
                 && !now.equals(
                         wish.withUnseenOf(now)

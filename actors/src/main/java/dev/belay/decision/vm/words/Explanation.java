@@ -69,7 +69,9 @@ public final class Explanation {
     /** A VM with trouble is not well protected, however many servers could take over. */
     public static Protection protection(VmState state, ClusterView view) {
         var covered = covered(state, view);
-        return covered == Protection.PROTECTED && !explained(state).isEmpty()
+        boolean isUnreachable =
+                state instanceof Present s && VmLevels.unreachable(s.vm().spec()).isPresent();
+        return covered == Protection.PROTECTED && (isUnreachable || !explained(state).isEmpty())
                 ? Protection.DEGRADED
                 : covered;
     }
@@ -120,7 +122,10 @@ public final class Explanation {
     public static String of(VmState state, ClusterView view) {
         var text = explained(state) + where(state, view) + ailing(state, view) + before(state);
         return state instanceof Present s
-                ? VmLevels.untried(s.vm().spec()).map(note -> text + " " + note).orElse(text)
+                ? VmLevels.unreachable(s.vm().spec())
+                        .or(() -> VmLevels.untried(s.vm().spec()))
+                        .map(note -> text + " " + note)
+                        .orElse(text)
                 : text;
     }
 

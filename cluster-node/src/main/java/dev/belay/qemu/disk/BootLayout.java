@@ -1,0 +1,130 @@
+package dev.belay.qemu.disk;
+
+import dev.belay.model.Firmware;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.Tool;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.IntStream;
+
+/** Which firmware can boot a disk, judging by its partition table. */
+public enum BootLayout {
+    /** An EFI system partition, and no boot code in the MBR. */
+    UEFI_ONLY,
+    /** The MBR has boot code, but no partition that it could boot. */
+    PROBABLY_UEFI_ONLY,
+    /** Boot code, and no partition that UEFI could read. */
+    BIOS_ONLY,
+    EITHER_OR_UNKNOWN;
+
+    private static final int HEAD = 64 * 1024;
+    private static final int SECTOR = 512;
+    private static final int BOOT_CODE = 440;
+    private static final int MBR_TABLE = 446;
+    private static final int GPT_ENTRY = 128;
+    private static final int LEGACY_BOOTABLE = 4;
+    private static final int MBR_ESP = 0xEF;
+    private static final Set<Integer> MBR_FAT =
+            Set.of(0x01, 0x04, 0x06, 0x0B, 0x0C, 0x0E, 0xEE, MBR_ESP);
+    private static final String ESP = "c12a7328-f81f-11d2-ba4b-00a0c93ec93b";
+    private static final String BIOS_BOOT = "21686148-6449-6e6f-744e-656564454649";
+
+    /** Reads the start of an image. Blocks. */
+    public static BootLayout of(QemuSettings settings, String image, String format) {
+        try {
+            var head = Files.createTempFile("belay-boot", ".raw");
+            try {
+                var result =
+                        Tool.run(
+                                settings.patience(),
+                                List.of(
+                                        settings.img().toString(),
+                                        "dd",
+                                        "-U",
+                                        "-f",
+                                        format,
+                                        "-O",
+                                        "raw",
+                                        "bs=" + HEAD,
+                                        "count=1",
+                                        "if=" + image,
+                                        "of=" + head));
+                return result.ok() ? of(Files.readAllBytes(head)) : EITHER_OR_UNKNOWN;
+            } finally {
+                Files.deleteIfExists(head);
+            }
+        } catch (IOException _) {
+            return EITHER_OR_UNKNOWN;
+        }
+    }
+
+    static BootLayout of(byte[] head) {
+        var disk = ByteBuffer.wrap(Arrays.copyOf(head, HEAD)).order(ByteOrder.LITTLE_ENDIAN);
+        boolean hasCode = IntStream.range(0, BOOT_CODE).anyMatch(at -> disk.get(at) != 0);
+        if (disk.getShort(SECTOR - 2) != (short) 0xAA55) {
+            return EITHER_OR_UNKNOWN;
+        }
+        if (new String(disk.array(), SECTOR, 8, StandardCharsets.ISO_8859_1).equals("EFI PART")) {
+            return ofGpt(disk, hasCode);
+        }
+        var types =
+                IntStream.range(0, 4)
+                        .map(k -> Byte.toUnsignedInt(disk.get(MBR_TABLE + 16 * k + 4)))
+                        .filter(type -> type != 0)
+                        .boxed()
+                        .toList();
+        if (!hasCode) {
+            return types.contains(MBR_ESP) ? UEFI_ONLY : EITHER_OR_UNKNOWN;
+        }
+        return !types.isEmpty() && types.stream().noneMatch(MBR_FAT::contains)
+                ? BIOS_ONLY
+                : EITHER_OR_UNKNOWN;
+    }
+
+    private static BootLayout ofGpt(ByteBuffer disk, boolean hasCode) {
+        int table = Math.clamp(disk.getLong(SECTOR + 72), 0, HEAD / SECTOR) * SECTOR;
+        int count = Math.clamp(disk.getInt(SECTOR + 80), 0, (HEAD - table) / GPT_ENTRY);
+        var entries =
+                IntStream.range(0, count)
+                        .mapToObj(k -> disk.slice(table + k * GPT_ENTRY, GPT_ENTRY))
+                        .toList();
+        boolean forBios =
+                entries.stream()
+                        .anyMatch(entry ->
+                                isType(entry, BIOS_BOOT) || (entry.get(48) & LEGACY_BOOTABLE) != 0);
+        if (entries.stream().noneMatch(entry -> isType(entry, ESP))) {
+            return hasCode && forBios ? BIOS_ONLY : EITHER_OR_UNKNOWN;
+        }
+        if (!hasCode) {
+            return UEFI_ONLY;
+        }
+        return forBios ? EITHER_OR_UNKNOWN : PROBABLY_UEFI_ONLY;
+    }
+
+    private static boolean isType(ByteBuffer entry, String type) {
+        return entry.slice(0, 16).equals(ByteBuffer.wrap(UefiVariables.guid(type)));
+    }
+
+    /** Tells why this firmware will not boot the disk; the text follows "The disk". */
+    public Optional<String> mismatch(Firmware firmware) {
+        boolean isBios = firmware == Firmware.BIOS;
+        return switch (this) {
+            case UEFI_ONLY, PROBABLY_UEFI_ONLY ->
+                    Optional.of(
+                                    "boots only with UEFI: it has an EFI system partition and no BIOS boot loader. Write firmware: uefi in the VM's file.")
+                            .filter(_ -> isBios);
+            case BIOS_ONLY ->
+                    Optional.of(
+                                    "boots only with BIOS: it has no EFI system partition. Write firmware: bios in the VM's file.")
+                            .filter(_ -> !isBios);
+            case EITHER_OR_UNKNOWN -> Optional.empty();
+        };
+    }
+}

@@ -1,0 +1,72 @@
+package dev.belay.qemu.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class UefiVariablesTest {
+    private static final String GLOBAL = "8be4df61-93ca-11d2-aa0d-00e098032b8c";
+
+    private static byte[] store(int size) {
+        var store =
+                ByteBuffer.allocate(size).order(ByteOrder.LITTLE_ENDIAN).putShort(48, (short) 72);
+        store.position(72)
+                .put(UefiVariables.guid("aaf32c78-947b-439a-a180-2e144ec37792"))
+                .putInt(size - 72)
+                .position(100);
+        add(store, 0x3F, "db", "d719b2cb-3d3a-4596-a3bc-dad00e67656f", "own key");
+        add(store, 0x3C, "Boot0001", GLOBAL, "deleted entry");
+        add(store, 0x3F, "KEK", GLOBAL, "old kek");
+        add(store, 0x3F, "Boot0001", GLOBAL, "boot entry");
+        return store.array();
+    }
+
+    private static void add(ByteBuffer store, int state, String name, String vendor, String data) {
+        store.putShort((short) 0x55AA)
+                .put((byte) state)
+                .put(new byte[33])
+                .putInt(2 * name.length() + 2)
+                .putInt(data.length())
+                .put(UefiVariables.guid(vendor));
+        store.put((name + "\0").getBytes(StandardCharsets.UTF_16LE))
+                .put(data.getBytes(StandardCharsets.US_ASCII));
+        store.position(4 * Math.ceilDiv(store.position(), 4));
+    }
+
+    @Test
+    void certificatesAreAddedOnceAndOtherVariablesStay() throws IOException {
+        var enrolled = UefiVariables.enrolled(store(8192));
+        assertThat(new String(enrolled, StandardCharsets.ISO_8859_1))
+                .hasSize(8192)
+                .containsSubsequence(
+                        "own key",
+                        "Windows UEFI CA 2023",
+                        "Microsoft UEFI CA 2023",
+                        "old kek",
+                        "KEK 2K CA 2023",
+                        "boot entry")
+                .doesNotContain("deleted entry");
+        assertThat(UefiVariables.enrolled(enrolled)).isEqualTo(enrolled);
+        assertThatThrownBy(() -> UefiVariables.enrolled(store(2048))).hasMessageContaining("full");
+    }
+
+    @Test
+    void aDamagedStoreIsRefusedOrKeepsItsSize() throws IOException {
+        var random = new Random(44);
+        for (int round = 0; round < 500; round++) {
+            var store = store(8192);
+            store[random.nextInt(420)] = (byte) random.nextInt();
+            try {
+                assertThat(UefiVariables.enrolled(store)).hasSameSizeAs(store);
+            } catch (IllegalArgumentException e) {
+                assertThat(e).hasMessageFindingMatch("store|size|damaged|full");
+            }
+        }
+    }
+}
