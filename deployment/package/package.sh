@@ -87,12 +87,23 @@ make_clock() {
   gcc -shared -fPIC -O2 -o "$home/clock.so" "$root/deployment/src/main/resources/dev/belay/lab/clock.c" -ldl
 }
 
+# With wg inside, an offline installation can encrypt.
+add_wg() (
+  lock debian
+  debian_closure "$home/tools/all" "$debian_release" wireguard-tools
+  mv "$home/tools/all/usr/bin/wg" "$home/tools/wg.bin"
+  mv "$home/tools/all/usr/share/doc/wireguard-tools/copyright" "$home/tools/"
+  rm -r "$home/tools/all"
+  install -m 755 "$root/deployment/package/wg" "$home/tools/"
+  "$home/tools/wg" --version
+)
+
 copy_parts() {
   local qemu leash guest
   qemu=$("$root/deployment/setup/qemu.sh" --private)
   leash=$("$root/deployment/leash/build.sh")
   guest=$("$root/deployment/guest/build.sh")
-  mkdir -p "$home/guest"
+  mkdir -p "$home/guest" "$home/tools"
   cp -a "${qemu%/bin/*}" "$home/qemu"
   name_qemu >"$home/qemu/build"
   cp "$leash" "$home/leash"
@@ -128,6 +139,7 @@ add_system_files() {
   # Docker may come years later, and VMs must not fall silent then: nobody has to enable this one.
   ln -s ../belay-docker-firewall.service "$units/docker.service.wants/"
   cp "$root/deployment/package/belay.conf.example" "$stage/etc/belay/"
+  install -D -m 644 "$root/deployment/package/needrestart.conf" "$stage/etc/needrestart/conf.d/belay.conf"
 }
 
 # The checkout's, for a copy that is installed somewhere.
@@ -161,6 +173,7 @@ make_stage() {
   rm -rf "$stage"
   mkdir -p "$home"
   copy_parts
+  quietly "fetching wg" "$log" add_wg
   quietly "making a small Java runtime" "$log" make_java
   quietly "compiling the lab's clock" "$log" make_clock
   quietly "writing man page and completion" "$log" add_system_files
@@ -186,7 +199,7 @@ needed_libc() {
 set_apart() { # <Belay's folder>
   local part
   mkdir "$1/dist"
-  for part in belay belay.aot clock.so command.aot java leash lib parts qemu speaks version; do mv "$1/$part" "$1/dist/"; done
+  for part in belay belay.aot clock.so command.aot java leash lib parts qemu speaks tools version; do mv "$1/$part" "$1/dist/"; done
   install -m 755 "$root/deployment/package/front" "$1/belay"
 }
 
@@ -215,6 +228,7 @@ make_archive() {
   cp -al "$home" "$tree/$name"
   cp -al "$stage/usr/share" "$stage/etc/belay/belay.conf.example" "$tree/$name/"
   rm -r "$tree/$name/share/doc"
+  cp "$root/deployment/package/needrestart.conf" "$tree/$name/"
   add_units /opt/belay "$tree/$name" "$tree/$name/docs"
   cp --remove-destination "$root/deployment/package/vm.yaml" "$tree/$name/guest/"
   tar -C "$tree" --owner=0 --group=0 --numeric-owner --sort=name -c "$name" | xz -T0 -6 >"$packages/$archive.new"

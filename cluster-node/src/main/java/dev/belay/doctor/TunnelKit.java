@@ -44,6 +44,11 @@ final class TunnelKit implements Check {
                             "Nodes can speak encrypted, but %s: wireguard-go does it, and takes several times the processor time for each write to a mirrored disk, and for each checkpoint of a VM in lockstep."
                                     .formatted(here.why()),
                             "Use a kernel with WireGuard: Linux 5.6 or newer has it as a module.");
+            case UNKNOWN ->
+                    Finding.unknown(
+                            ABOUT,
+                            "The WireGuard probe failed: %s.".formatted(here.why()),
+                            "Run modprobe wireguard, and try again.");
             case NONE ->
                     Finding.poor(
                             ABOUT,

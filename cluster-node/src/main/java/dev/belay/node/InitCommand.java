@@ -93,20 +93,11 @@ public final class InitCommand implements Callable<Integer> {
         (encrypts ? TunnelPlan.OF_A_FOUNDER : TunnelPlan.NONE)
                 .write(folder.resolve(OwnTunnel.FOLDER).resolve("peers"));
         RosterCopy.founder(self, own).write(folder);
-        say(own, encrypts);
-    }
-
-    private void say(String own, boolean encrypts) {
-        var err = spec.commandLine().getErr();
         if (encrypts) {
-            err.println(
-                    "Nodes speak encrypted to each other here, so each machine that joins needs the package wireguard-tools; if one cannot have it: belay cluster encrypt --off");
-        } else if (!unencrypted) {
-            err.printf(
-                    "Nodes speak readably to each other here, as %s. As soon as all can: belay cluster encrypt%n",
-                    OwnTunnel.isUsable(own)
-                            ? OwnTunnel.here(machine.config()).why()
-                            : "they encrypt over IPv4 only");
+            spec.commandLine()
+                    .getErr()
+                    .println(
+                            "Traffic between nodes is encrypted, so each machine that joins needs WireGuard. If one cannot have it: belay cluster encrypt --off");
         }
     }
 
@@ -121,7 +112,15 @@ public final class InitCommand implements Callable<Integer> {
         boolean isUsable = OwnTunnel.isUsable(own);
         var here = OwnTunnel.here(machine.config());
         if (!encrypted) {
-            return isUsable && here.engine() == WireGuard.Engine.KERNEL;
+            boolean encrypts = isUsable && here.engine() == WireGuard.Engine.KERNEL;
+            if (!encrypts) {
+                spec.commandLine()
+                        .getErr()
+                        .printf(
+                                "WARNING: Traffic between nodes is NOT encrypted, because %s. Once that is fixed: belay cluster encrypt%n",
+                                isUsable ? here.why() : "encryption needs IPv4");
+            }
+            return encrypts;
         }
         if (!isUsable) {
             throw new ThisMachine.Refusal(

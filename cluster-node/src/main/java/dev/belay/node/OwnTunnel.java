@@ -30,6 +30,9 @@ public final class OwnTunnel {
 
     private static final Duration LIMIT = Duration.ofSeconds(5);
 
+    /** The first probe loads a kernel module. */
+    private static final Duration PROBE_LIMIT = Duration.ofSeconds(30);
+
     private OwnTunnel() {}
 
     /** Returns when it is there, or cannot be: nothing that the node says goes before it. */
@@ -86,17 +89,32 @@ public final class OwnTunnel {
     }
 
     private static SystemTools.Printed run(String input, List<String> command) {
-        var result = Tool.run(LIMIT, input, command);
+        return run(LIMIT, input, command);
+    }
+
+    private static SystemTools.Printed run(Duration limit, String input, List<String> command) {
+        var result = Tool.run(limit, input, command);
         return new SystemTools.Printed(result.ok(), result.output());
     }
 
     /** What would encrypt here. */
     public static WireGuard wireGuard(String program) {
-        return WireGuard.here(OwnTunnel::run, program(program));
+        return WireGuard.here(
+                (input, command) -> run(PROBE_LIMIT, input, command), program(program));
     }
 
+    /** Probes once, and refuses rather than go on unencrypted on a guess. */
     static WireGuard here(Path config) {
-        return wireGuard(ThisMachine.text(config, "belay.tunnel.program"));
+        return certain(wireGuard(ThisMachine.text(config, "belay.tunnel.program")));
+    }
+
+    static WireGuard certain(WireGuard probed) {
+        if (probed.engine() == WireGuard.Engine.UNKNOWN) {
+            throw new ThisMachine.Refusal(
+                    "Cannot tell whether this machine supports WireGuard encryption: %s. Run 'modprobe wireguard', then repeat this command"
+                            .formatted(probed.why()));
+        }
+        return probed;
     }
 
     /** The public half of this machine's key; empty: it cannot encrypt. */

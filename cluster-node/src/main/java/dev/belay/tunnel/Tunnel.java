@@ -170,6 +170,9 @@ public final class Tunnel {
         }
         if (!isMade || !device.strays(plan.peers()).isEmpty()) {
             mend();
+        } else if (device.hasStaleMtu()) {
+            LOG.info("the MTU of the cluster network has changed; adjusting the tunnel");
+            make();
         } else {
             strays = "";
             if (++looks % LOOKS_BETWEEN == 0) {

@@ -81,6 +81,8 @@ final class TunnelDevice {
     private final int joinPort;
     private final String program;
     private final Supplier<String> own;
+    private List<Cable> cables = List.of();
+    private int appliedMtu;
 
     /**
      * @param joinPort TCP: who joins has no tunnel yet, and may have the address of a node
@@ -106,7 +108,9 @@ final class TunnelDevice {
         }
         guard(peers);
         var wires = wires(peers);
-        int mtu = wires.values().stream().mapToInt(Cable::mtu).min().orElse(USUAL_MTU) - ADDED;
+        cables = List.copyOf(wires.values());
+        int mtu = mtu();
+        appliedMtu = mtu;
         must(settings(key, peers), "wg", "syncconf", NAME, "/dev/stdin");
         // What comes in by a device without an address is dropped where sources are checked at all.
         must(
@@ -117,6 +121,15 @@ final class TunnelDevice {
                 "-");
         allowOtherWays(wires.values().stream().map(Cable::card).distinct().toList());
         leadBy(peers, wires, Math.max(SMALLEST_MTU, mtu));
+    }
+
+    private int mtu() {
+        return cables.stream().mapToInt(Cable::mtu).min().orElse(USUAL_MTU) - ADDED;
+    }
+
+    /** Whether the MTU of an underlying NIC has changed since {@link #make}. */
+    boolean hasStaleMtu() {
+        return mtu() != appliedMtu;
     }
 
     private void add() throws IOException {

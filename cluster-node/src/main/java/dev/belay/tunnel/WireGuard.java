@@ -2,17 +2,26 @@ package dev.belay.tunnel;
 
 import java.util.List;
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /** What encrypts on this machine. It takes root to find out. */
 public record WireGuard(Engine engine, String why) {
     private static final String PROBE = "belay-probe";
+
+    /** The answers that prove that WireGuard is unavailable. */
+    private static final Pattern ABSENT =
+            Pattern.compile("(?i)No such file|Unknown device type|not supported|not permitted");
 
     /** What does the work. */
     public enum Engine {
         KERNEL,
         /** A program, at several times the processor time. */
         PROGRAM,
-        NONE
+        NONE,
+        /**
+         * The probe timed out or failed unexpectedly. This must never be taken for {@link #NONE}.
+         */
+        UNKNOWN
     }
 
     /**
@@ -21,22 +30,29 @@ public record WireGuard(Engine engine, String why) {
      * @param program what does the work where the kernel cannot
      */
     public static WireGuard here(SystemTools tools, String program) {
-        if (!tools.run("", List.of("wg", "--version")).ok()) {
-            return new WireGuard(Engine.NONE, "the program wg is missing");
+        var wg = tools.run("", List.of("wg", "--version"));
+        if (!wg.ok()) {
+            return ABSENT.matcher(wg.text()).find()
+                    ? new WireGuard(Engine.NONE, "the program wg is missing")
+                    : new WireGuard(Engine.UNKNOWN, wg.text().strip());
         }
         var made = tools.run("", List.of("ip", "link", "add", PROBE, "type", "wireguard"));
-        if (made.ok()) {
+        // A probe that timed out may have left its device.
+        if (made.ok() || made.text().contains("File exists")) {
             tools.run("", List.of("ip", "link", "del", PROBE));
             return new WireGuard(Engine.KERNEL, "");
         }
         var why = made.text().strip().lines().findFirst().orElse("it does not say why");
+        if (!ABSENT.matcher(why).find()) {
+            return new WireGuard(Engine.UNKNOWN, why);
+        }
         return new WireGuard(
                 tools.run("", List.of(program, "--version")).ok() ? Engine.PROGRAM : Engine.NONE,
                 "the kernel has no WireGuard (%s)".formatted(why));
     }
 
     public boolean works() {
-        return engine != Engine.NONE;
+        return engine == Engine.KERNEL || engine == Engine.PROGRAM;
     }
 
     /** What to install; empty: nothing is missing. */
