@@ -178,6 +178,7 @@ class ConsoleLabTest {
 
         LAB.lab().crashForGood(WITNESS);
         browser.awaitText(".old", "This node does not answer", "Ask another node");
+        browser.awaitText("main.stale h1", "Last known");
         photograph("cut-off");
         var elsewhere = browser.value("document.querySelector('.old a').href").asText();
         LAB.lab().start(WITNESS);
@@ -196,12 +197,33 @@ class ConsoleLabTest {
     void aQuestionThatFailedIsAskedAgainThoughNothingChanges() {
         browser.block("*/api/v1/overview");
         open(WITNESS, "");
-        // Without a change the page asks twice: as it loads, and at the first word of the stream.
+
         browser.awaitTrue(
                 "performance.getEntriesByType('resource').filter((it) => it.name.endsWith('/session')).length > 5");
         browser.block();
 
         browser.awaitText(".map", "alpha");
+    }
+
+    @Test
+    void withManyTabsOpenAHungGuestIsShownAndCanBePoweredOff() throws IOException {
+        var spec =
+                """
+                {"name": "hung", "memoryMiB": 64, "disks": [{"name": "root", "kind": "mirrored", "image": "%s"}]}
+                """
+                        .formatted(shouter());
+        assertThat(Api.call(LAB.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
+        open(WITNESS, "#/vm/hung");
+        browser.value(
+                "(window.tabs = Array.from({length: 7}, () => window.open(location.href, '', 'popup'))).length");
+        browser.awaitTrue(
+                "tabs.every((tab) => tab.document.body.innerText.includes('hung is protected'))");
+        order("Shut down");
+        browser.awaitText("h1", "hung is shutting down");
+        photograph("shutting-down");
+        order("Power off");
+        browser.awaitTrue(
+                "tabs.every((tab) => tab.document.body.innerText.includes('hung is off'))");
     }
 
     private void open(String node, String page) {

@@ -84,9 +84,9 @@ class FirstDayTest {
         assertThat(WEB.append("after the backup")).contains(2L);
         var boot = WEB.bootId().orElseThrow();
 
-        machines.run("alpha", "belay vm stop web --wait");
-        machines.run("alpha", "belay vm delete web");
-        machines.run("alpha", "belay vm restore " + find(backups + "/web-[-\\d]+", saved).group());
+        machines.run(
+                "alpha",
+                "belay vm restore --replace " + find(backups + "/web-[-\\d]+", saved).group());
 
         await().atMost(Cluster.PATIENCE).until(WEB::answers);
         assertThat(WEB.bootId().orElseThrow()).isNotEqualTo(boot);

@@ -183,4 +183,22 @@ class PackageTest {
         return Script.run(
                 SCRIPT, "run", ROOT.toString(), "dpkg --install /root/belay_*.deb\n" + script);
     }
+
+    @Test
+    void aptNeedsNoDownloadAndNeedrestartLeavesTheNodeAlone() throws IOException {
+        var shown =
+                inside(
+                        """
+                        dpkg --purge belay
+                        apt-cache show wireguard-tools >/dev/null    # apt knows it, and cannot fetch it
+                        apt-get install -y /root/belay_*.deb
+                        /usr/lib/belay/newest/tools/wg --version
+                        perl -e 'do "/etc/needrestart/conf.d/belay.conf";
+                          print "restart=$nrconf{override_rc}{$_}." for grep "belay-node.service" =~ $_, keys %{$nrconf{override_rc}}'
+                        belay doctor || true
+                        """);
+        assertThat(shown)
+                .contains("wireguard-tools v", "restart=0.")
+                .doesNotContain("wg is missing");
+    }
 }

@@ -99,6 +99,18 @@ class TunnelTest {
         cluster.delete(Twin.VM);
     }
 
+    @Test
+    void theTunnelFollowsTheMtuOfTheNic() throws IOException {
+        var namespace = "belay-" + LAB.lab().name() + "-witness";
+        for (int mtu : List.of(1400, 1500)) {
+            Script.run("ip", "-n", namespace, "link", "set", "cl0", "mtu", String.valueOf(mtu));
+            await().atMost(Cluster.PATIENCE)
+                    .untilAsserted(() ->
+                            assertThat(Script.run("ip", "-n", namespace, "link", "show", "belay0"))
+                                    .contains("mtu " + (mtu - 80)));
+        }
+    }
+
     private static void encrypts(String method, boolean wished) {
         var path = "/api/v1/cluster/encryption";
         assertThat(Api.call(LAB.lab(), method, path, "").status()).isEqualTo(200);

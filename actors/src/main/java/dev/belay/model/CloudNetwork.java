@@ -2,6 +2,7 @@ package dev.belay.model;
 
 import java.util.List;
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /**
  * What cloud-init is told about the guest's network. Users write these fields inside {@code
@@ -18,6 +19,12 @@ public record CloudNetwork(
         Optional<String> address,
         Optional<String> gateway,
         List<String> dns) {
+    private static final Pattern IPV6 =
+            Pattern.compile("::|dhcp6|static6|ipv6_|:\\p{XDigit}{1,4}/\\d");
+    private static final Pattern IPV4 =
+            Pattern.compile(
+                    "(?i)\\d\\.\\d{1,3}\\.\\d{1,3}\\.\\d|dhcp4\\W{1,9}(true|yes|on)|type\\W{1,9}dhcp4?\\b");
+
     public static final CloudNetwork NONE =
             new CloudNetwork(
                     Optional.empty(),
@@ -28,5 +35,17 @@ public record CloudNetwork(
 
     public CloudNetwork {
         dns = List.copyOf(dns);
+    }
+
+    /** Returns the static address without its prefix length. */
+    public Optional<String> ip() {
+        return address.map(cidr -> cidr.replaceFirst("/.*", ""));
+    }
+
+    /** Whether {@code networkConfig} mentions IPv6 and nothing of IPv4. */
+    public boolean configuresOnlyIpv6() {
+        return networkConfig
+                .filter(IPV6.asPredicate().and(IPV4.asPredicate().negate()))
+                .isPresent();
     }
 }

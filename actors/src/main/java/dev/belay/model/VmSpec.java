@@ -137,8 +137,7 @@ public record VmSpec(
     /** The guest's IP addresses, as far as the user gave them. */
     public Stream<String> addresses() {
         return Stream.concat(
-                nics.stream().flatMap(nic -> nic.address().stream()),
-                cloudNetwork.address().map(cidr -> cidr.replaceFirst("/.*", "")).stream());
+                nics.stream().flatMap(nic -> nic.address().stream()), cloudNetwork.ip().stream());
     }
 
     /**

@@ -94,6 +94,16 @@ public record BackupDirectory(Path path) {
                 .orElse("");
     }
 
+    /** Returns the space that a restore needs; without a manifest, only a lower bound. */
+    public long restoredBytes() {
+        return manifest()
+                .map(BackupManifest::restoredBytes)
+                .orElseGet(() ->
+                        images().stream()
+                                .mapToLong(image -> path.resolve(image).toFile().length())
+                                .sum());
+    }
+
     private JsonNode read(String name) throws IOException {
         var file = path.resolve(name);
         if (!Files.isRegularFile(file) || Files.size(file) > MIB) {

@@ -13,6 +13,7 @@ import java.util.TreeMap;
  *     retention
  * @param origin empty if it was made during an update from 0.2.0
  * @param files empty until the backup is complete
+ * @param restoredBytes the space that the restored disks need
  */
 public record BackupManifest(
         int format,
@@ -20,7 +21,8 @@ public record BackupManifest(
         String directory,
         String created,
         Optional<Origin> origin,
-        Map<String, Checksum> files) {
+        Map<String, Checksum> files,
+        long restoredBytes) {
     public static final int FORMAT = 1;
 
     public BackupManifest {
@@ -50,7 +52,7 @@ public record BackupManifest(
         }
     }
 
-    public BackupManifest withFiles(Map<String, Checksum> written) {
-        return new BackupManifest(format, vm, directory, created, origin, written);
+    public BackupManifest withFiles(Map<String, Checksum> written, long bytes) {
+        return new BackupManifest(format, vm, directory, created, origin, written, bytes);
     }
 }

@@ -2,13 +2,16 @@ package dev.belay.backup;
 
 import dev.belay.backup.BackupManifest.Origin;
 import dev.belay.model.BackupContext;
+import dev.belay.model.BackupOptions;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -88,10 +91,13 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
     /**
      * Removes older complete backups until {@code keep} are left.
      *
-     * @param newest the backup that was just completed; it always stays
+     * @param completed the backup that was just completed; it always stays
      * @param needed directories with files that a VM still needs
      */
-    public Pruned prune(Origin newest, int keep, Set<String> needed) throws IOException {
+    public Pruned prune(BackupDirectory completed, int keep, Set<String> needed)
+            throws IOException {
+        var newest =
+                origin(completed).orElseThrow(() -> new IOException(completed.path().toString()));
         var warnings = new ArrayList<String>();
         var older = new ArrayList<Member>();
         int unproven = 0;
@@ -101,7 +107,7 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
             }
             var sequence = sequence(backup, newest).filter(number -> number < newest.sequence());
             if (sequence.isEmpty()) {
-                unproven += backup.manifest().flatMap(BackupManifest::origin).isEmpty() ? 1 : 0;
+                unproven += isOrphan(backup, newest) ? 1 : 0;
             } else if (Verification.missing(backup).isEmpty()) {
                 older.add(new Member(backup, sequence.get()));
             } else {
@@ -110,13 +116,24 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
         }
         if (unproven > 0) {
             warnings.add(
-                    "kept %d older backup(s) of unknown origin: remove them by hand when you no longer need them"
+                    "kept %d older backup(s) of an earlier VM or of unknown origin: remove them by hand when you no longer need them"
                             .formatted(unproven));
         }
         var inUse =
                 needed.stream().map(Path::of).map(BackupSeries::real).collect(Collectors.toSet());
         var removed = new ArrayList<String>();
-        older.sort(Comparator.comparingLong(Member::sequence));
+        // Duplicates go first, or the schedule of a stopped VM would replace its history with
+        // copies of one state.
+        var content = content(completed);
+        var duplicates =
+                older.stream()
+                        .filter(old ->
+                                newest.series().equals(BackupOptions.DAILY.series())
+                                        && content(old.backup()).equals(content))
+                        .collect(Collectors.toSet());
+        older.sort(
+                Comparator.comparing((Member old) -> !duplicates.contains(old))
+                        .thenComparingLong(Member::sequence));
         for (var old : older.subList(0, Math.clamp(older.size() + 1L - keep, 0, MAX_REMOVED))) {
             var name = old.backup().name();
             remove(old.backup(), inUse)
@@ -141,6 +158,21 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
         }
         long index = history.recorded().indexOf(backup.name());
         return index < 0 ? Optional.empty() : Optional.of(index - history.recorded().size());
+    }
+
+    private static Map<String, Checksum> content(BackupDirectory backup) {
+        var images = new HashMap<>(backup.manifest().map(BackupManifest::files).orElse(Map.of()));
+        images.remove(BackupDirectory.SPECIFICATION);
+        return images;
+    }
+
+    /** Whether no retention will ever remove the backup. */
+    private boolean isOrphan(BackupDirectory backup, Origin newest) {
+        return backup.manifest().flatMap(BackupManifest::origin).isEmpty()
+                || origin(backup)
+                        .filter(old ->
+                                old.series().equals(newest.series()) && !newest.continues(old))
+                        .isPresent();
     }
 
     /** Returns why the backup stays; empty if it is gone. */

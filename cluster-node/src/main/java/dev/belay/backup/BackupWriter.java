@@ -60,7 +60,8 @@ public final class BackupWriter {
                         String.valueOf(path.getFileName()),
                         Instant.now().toString(),
                         origin,
-                        Map.of());
+                        Map.of(),
+                        0);
         try {
             draft.write(BackupDirectory.MANIFEST, manifest);
         } catch (IOException e) {
@@ -116,7 +117,7 @@ public final class BackupWriter {
     }
 
     /** Adds the specification and the checksums. After this the backup survives a power cut. */
-    public void complete(IntConsumer progress) throws IOException {
+    public void complete(long restoredBytes, IntConsumer progress) throws IOException {
         var spec = (ObjectNode) new ObjectMapper().readTree(order.specification());
         draft.write(BackupDirectory.SPECIFICATION, draft.withImages(spec, path));
         var files =
@@ -131,7 +132,7 @@ public final class BackupWriter {
             DurableFile.force(file);
             sums.put(file.getFileName().toString(), Checksum.of(file, blocks));
         }
-        draft.write(BackupDirectory.MANIFEST, manifest.withFiles(sums));
+        draft.write(BackupDirectory.MANIFEST, manifest.withFiles(sums, restoredBytes));
         DurableFile.force(draft.path().resolve(BackupDirectory.MANIFEST));
         DurableFile.force(draft.path());
         Files.move(draft.path(), path, StandardCopyOption.ATOMIC_MOVE);
@@ -147,10 +148,7 @@ public final class BackupWriter {
             try {
                 var pruned =
                         series.orElseThrow()
-                                .prune(
-                                        manifest.origin().orElseThrow(),
-                                        order.keep(),
-                                        order.needed());
+                                .prune(new BackupDirectory(path), order.keep(), order.needed());
                 removed.addAll(pruned.removed());
                 warnings.addAll(pruned.warnings());
             } catch (IOException | UncheckedIOException e) {

@@ -112,10 +112,15 @@ final class VmCommand {
          */
         Answer untilStopped(Session session, String name, Answer answer)
                 throws InterruptedException {
+            return afterShutdown(STOPPED, session, name, answer);
+        }
+
+        Answer afterShutdown(Set<String> states, Session session, String name, Answer answer)
+                throws InterruptedException {
             if (seconds == null) {
                 seconds = Math.max(USUAL, answer.body().path("shutdownSeconds").asInt() + 30);
             }
-            return until(STOPPED, session, name, answer);
+            return until(states, session, name, answer);
         }
 
         Answer until(Set<String> states, Session session, String name, Answer answer)
@@ -342,7 +347,7 @@ final class VmCommand {
         return target.run(session ->
                 tell(
                         session,
-                        waiting.until(
+                        waiting.afterShutdown(
                                 RUNS,
                                 session,
                                 name,

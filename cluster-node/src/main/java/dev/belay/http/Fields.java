@@ -226,6 +226,10 @@ final class Fields {
                 .orElseGet(() -> list(field, most, reader));
     }
 
+    boolean isEmptyText(String field) {
+        return get(field).filter(value -> "".equals(value.textValue())).isPresent();
+    }
+
     /** Whether a list is missing or has no elements. */
     boolean isEmpty(String field) {
         return node.path(field).isEmpty();

@@ -109,7 +109,9 @@ final class HttpsRedirect extends SSLEngine {
 
     @Override
     public HandshakeStatus getHandshakeStatus() {
-        return tls.getHandshakeStatus();
+        return host.isPresent() && !redirected
+                ? HandshakeStatus.NEED_WRAP
+                : tls.getHandshakeStatus();
     }
 
     @Override

@@ -16,6 +16,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /** What this node sees of the whole cluster, for those who sum it up. */
@@ -56,11 +57,14 @@ public final class SeenCluster {
     }
 
     private static List<Concern> notices(Admin admin, List<NodeInfo> nodes) {
-        return Stream.concat(
+        // An old and a new leader may report the same failing heartbeat.
+        var byId = new TreeMap<String, Concern>();
+        Stream.concat(
                         admin.expiringTokens().stream(),
                         nodes.stream()
                                 .flatMap(node -> admin.report(node.name()).problems().stream()))
-                .toList();
+                .forEach(concern -> byId.putIfAbsent(concern.id(), concern));
+        return List.copyOf(byId.values());
     }
 
     private static ClusterView seen(ClusterView view, Caller caller) {

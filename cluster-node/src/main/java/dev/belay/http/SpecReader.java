@@ -218,7 +218,11 @@ final class SpecReader {
     private Optional<KernelBoot> boot() {
         var kernel = path(vm, "kernel");
         var initrd = path(vm, "initrd");
-        var commandLine = vm.text("commandLine", 2000);
+        // Backups and vm show write an empty one.
+        var commandLine =
+                vm.isEmptyText("commandLine")
+                        ? Optional.<String>empty()
+                        : vm.text("commandLine", 2000);
         if (!vm.has("kernel")) {
             if (vm.has("initrd") || vm.has("commandLine")) {
                 vm.fault("kernel", "missing; initrd and commandLine mean nothing without it");

@@ -12,9 +12,9 @@ final class TakenAddresses {
     static List<String> warnings(VmSpec spec, Stream<VmSpec> others, Caller caller) {
         return others.filter(other -> !other.name().equals(spec.name()))
                 .flatMap(other ->
-                        spec.nics().stream()
+                        nics(spec)
                                 .flatMap(own ->
-                                        other.nics().stream()
+                                        nics(other)
                                                 .flatMap(nic -> shared(own, nic))
                                                 .map(what ->
                                                         "Clients may reach the wrong VM: %s has %s, too. Give this one its own."
@@ -31,5 +31,15 @@ final class TakenAddresses {
         }
         return own.address().filter(_ -> own.address().equals(other.address())).stream()
                 .map(address -> "the address " + address);
+    }
+
+    /** Lists the NICs, and the first one again with the address that cloud-init gives it. */
+    private static Stream<NicSpec> nics(VmSpec spec) {
+        return Stream.concat(
+                spec.nics().stream(),
+                spec.nics().stream()
+                        .limit(1)
+                        .map(nic ->
+                                new NicSpec(nic.bridge(), nic.mac(), spec.cloudNetwork().ip())));
     }
 }

@@ -73,6 +73,10 @@ record VmCreation(
         disks.from().ifPresent(caller::mustBeFor);
         refuseTooMany(specs.all());
         if (query.flag("dryRun", false)) {
+            if (admin.nodes().stream()
+                    .noneMatch(node -> node.role().equals("server") && node.reachable())) {
+                throw new ProblemException(Faults.notAnswering(new TimeoutException()));
+            }
             return all(
                             specs.all(),
                             spec ->

@@ -56,7 +56,7 @@ record VmReboot(
                     });
         }
         return CompletableFuture.supplyAsync(current, LATER)
-                .thenCompose(next -> next)
+                .thenCompose(next -> next.<VmState>handle((now, _) -> now == null ? state : now))
                 .thenCompose(next -> start(next, polls - 1));
     }
 }

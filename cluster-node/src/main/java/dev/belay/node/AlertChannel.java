@@ -2,6 +2,7 @@ package dev.belay.node;
 
 import dev.belay.admin.Delivery;
 import dev.belay.decision.overview.Alert;
+import dev.belay.model.ServerName;
 import java.util.Optional;
 
 /** A destination for alerts that remembers whether it works. */
@@ -14,4 +15,7 @@ interface AlertChannel {
 
     /** Returns the last attempt, if it failed. */
     Optional<Delivery> failure();
+
+    /** Returns the ID under which a failure on this node is listed. */
+    String problemId(ServerName node);
 }

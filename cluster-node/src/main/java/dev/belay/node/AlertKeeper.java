@@ -18,7 +18,6 @@ import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -67,7 +66,7 @@ final class AlertKeeper {
         this.leads = leads;
         this.clock = clock;
         delivered = new DeliveredAlerts(dataDir);
-        alerts = new Alerts(Map.of(), delivered.read());
+        alerts = Alerts.resuming(delivered.read());
         outboxes =
                 ways.all().stream()
                         .map(way ->
@@ -79,14 +78,26 @@ final class AlertKeeper {
                                                                 .formatted(way.name(), self)),
                                         System::nanoTime))
                         .toList();
+        outboxes.stream()
+                .filter(outbox -> alerts.tracked().contains(outbox.problemId(self)))
+                .forEach(AlertOutbox::suspect);
         channels.addAll(outboxes);
         BooleanSupplier hasQuorum = () -> leads.getAsBoolean() && admin.isCurrent();
         if (ways.webhook().isMonitor()) {
             channels.add(
                     new SignOfLife(
                             "webhook",
-                            () -> ways.webhook().state(alerts.open()),
-                            () -> hasQuorum.getAsBoolean() && alerts.earlier().isEmpty(),
+                            () ->
+                                    ways.webhook()
+                                            .state(
+                                                    alerts.open().stream()
+                                                            .filter(alert ->
+                                                                    alert.concern().needsSomebody()
+                                                                            || !alert.concern()
+                                                                                    .down()
+                                                                                    .isEmpty())
+                                                            .toList()),
+                            hasQuorum,
                             HEARTBEAT));
         }
         if (!heartbeat.isEmpty()) {
@@ -119,11 +130,13 @@ final class AlertKeeper {
             return;
         }
         var seen = SeenCluster.by(admin);
-        var concerns = Status.of(seen).concerns();
+        var conditions = seen.conditions();
+        var concerns = Status.of(seen, conditions).concerns();
         var step =
                 alerts.look(
                         concerns,
-                        new Resolution(seen, admin.backupPlans(), admin.drillPlan())::of,
+                        new Resolution(seen, conditions, admin.backupPlans(), admin.drillPlan())
+                                ::of,
                         clock.instant(),
                         duty(seen));
         alerts = step.next();
@@ -133,13 +146,12 @@ final class AlertKeeper {
             outboxes.stream()
                     .filter(outbox ->
                             alert.over()
-                                    || outbox.failure()
-                                            .filter(failure ->
-                                                    id(failure).equals(alert.concern().id()))
-                                            .isEmpty())
+                                    || outbox.failure().isEmpty()
+                                    || !outbox.problemId(self).equals(alert.concern().id()))
                     .forEach(outbox -> outbox.add(alert));
         }
-        outboxes.forEach(outbox -> outbox.retain(alerts.tracked()));
+        var open = alerts.tracked();
+        outboxes.forEach(outbox -> outbox.retain(open));
         var pending = undelivered();
         delivered.write(
                 alerts.open().stream()
@@ -156,25 +168,23 @@ final class AlertKeeper {
     /** Returns a problem for each kind of channel whose last attempt failed. */
     List<Concern> problems() {
         var found = new TreeMap<String, Concern>();
-        channels.stream()
-                .flatMap(channel -> channel.failure().stream())
-                .forEach(failure ->
-                        found.putIfAbsent(
-                                id(failure),
-                                Concern.notice(
-                                        id(failure),
-                                        Kind.ALERTS,
-                                        "The alert channel '%s' fails on %s"
-                                                .formatted(failure.way(), self),
-                                        "Belay keeps retrying. The last attempt: "
-                                                + AlertText.line(failure.fault()),
-                                        "Fix the receiver, or belay.alerts in belay.conf. Then, on %s: belay alert test"
-                                                .formatted(self))));
+        for (var channel : channels) {
+            channel.failure()
+                    .ifPresent(failure ->
+                            found.computeIfAbsent(
+                                    channel.problemId(self), id -> problem(id, failure)));
+        }
         return List.copyOf(found.values());
     }
 
-    private String id(Delivery failure) {
-        return "alerts/%s/%s".formatted(self, failure.way());
+    private Concern problem(String id, Delivery failure) {
+        return Concern.notice(
+                id,
+                Kind.ALERTS,
+                "The alert channel '%s' fails on %s".formatted(failure.way(), self),
+                "Belay keeps retrying. The last attempt: " + AlertText.line(failure.fault()),
+                "Fix the receiver, or belay.alerts in belay.conf. Then, on %s: belay alert test"
+                        .formatted(self));
     }
 
     private Alerts.Duty duty(Seen seen) {

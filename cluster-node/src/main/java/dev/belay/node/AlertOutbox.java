@@ -2,6 +2,7 @@ package dev.belay.node;
 
 import dev.belay.admin.Delivery;
 import dev.belay.decision.overview.Alert;
+import dev.belay.model.ServerName;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -123,5 +124,16 @@ final class AlertOutbox implements AlertChannel {
     @Override
     public synchronized Optional<Delivery> failure() {
         return failure;
+    }
+
+    @Override
+    public String problemId(ServerName node) {
+        return "alerts/%s/%s".formatted(node, way.name());
+    }
+
+    /** Counts the channel as failing until a message gets through. */
+    synchronized void suspect() {
+        failure = Optional.of(Delivery.failed(way.name(), "it failed before this node restarted"));
+        retryAt = nanos.getAsLong();
     }
 }

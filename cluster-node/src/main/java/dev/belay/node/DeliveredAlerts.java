@@ -1,20 +1,19 @@
 package dev.belay.node;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import dev.belay.decision.overview.Alert;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.replica.DurableFile;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.DateTimeException;
-import java.time.Instant;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -24,6 +23,9 @@ import org.slf4j.LoggerFactory;
  */
 final class DeliveredAlerts {
     private static final Logger LOG = LoggerFactory.getLogger(DeliveredAlerts.class);
+
+    private static final ObjectMapper JSON =
+            StoredJson.MAPPER.copy().registerModule(new JavaTimeModule());
 
     private final Path file;
 
@@ -38,39 +40,29 @@ final class DeliveredAlerts {
                     Thread.ofPlatform().daemon().name("delivered-alerts").factory(),
                     new ThreadPoolExecutor.DiscardOldestPolicy());
 
-    private Optional<Map<String, String>> written = Optional.empty();
+    private Optional<List<Alert>> written = Optional.empty();
 
     DeliveredAlerts(Path dataDir) {
         file = dataDir.resolve("delivered-alerts.json");
     }
 
-    /** Returns when each problem began, by its ID. */
-    Map<String, Instant> read() {
+    List<Alert> read() {
         try {
-            return StoredJson.MAPPER
-                    .readTree(file.toFile())
-                    .propertyStream()
-                    .collect(
-                            Collectors.toMap(
-                                    Map.Entry::getKey,
-                                    entry -> Instant.parse(entry.getValue().asText())));
-        } catch (IOException | DateTimeException _) {
-            return Map.of();
+            return Files.exists(file)
+                    ? List.of(JSON.readValue(file.toFile(), Alert[].class))
+                    : List.of();
+        } catch (IOException e) {
+            LOG.warn("cannot read {}: {}", file, e.getMessage());
+            return List.of();
         }
     }
 
-    void write(List<Alert> delivered) {
-        var content =
-                delivered.stream()
-                        .collect(
-                                Collectors.toMap(
-                                        alert -> alert.concern().id(),
-                                        alert -> alert.begun().toString()));
+    void write(List<Alert> content) {
         if (!written.equals(Optional.of(content))) {
             written = Optional.of(content);
             writer.execute(() -> {
                 try {
-                    DurableFile.write(file, StoredJson.MAPPER.writeValueAsString(content));
+                    DurableFile.write(file, JSON.writeValueAsString(content));
                 } catch (IOException e) {
                     LOG.warn("cannot write {}: {}", file, e.getMessage());
                 }

@@ -2,6 +2,8 @@ package dev.belay.node;
 
 import dev.belay.admin.Delivery;
 import dev.belay.decision.overview.Alert;
+import dev.belay.decision.overview.Resolution;
+import dev.belay.model.ServerName;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
@@ -43,8 +45,11 @@ final class SignOfLife implements AlertChannel {
     @Override
     public void work() {
         if (!leads.getAsBoolean()) {
-            // Retrying from here could hide that the leader is silent.
-            failure = Optional.empty();
+            // Retrying from here could hide that the leader is silent. A failure stays until the
+            // next leader has tried.
+            if (last.isEmpty() || System.nanoTime() - calledAt > 2 * interval.toNanos()) {
+                failure = Optional.empty();
+            }
             return;
         }
         var next = Optional.of(payload.get());
@@ -77,5 +82,10 @@ final class SignOfLife implements AlertChannel {
     @Override
     public Optional<Delivery> failure() {
         return failure;
+    }
+
+    @Override
+    public String problemId(ServerName node) {
+        return Resolution.HEARTBEAT + name;
     }
 }

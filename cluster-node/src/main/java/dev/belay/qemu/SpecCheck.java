@@ -196,6 +196,7 @@ public final class SpecCheck {
             for (var disk : spec.disks()) {
                 look(spec.name(), withFormat(disk), problems, warnings);
             }
+            room.tooFullToRestore(spec).ifPresent(problems::add);
             checkFirmware(spec, problems, warnings);
             spec.nics().stream()
                     .map(NicSpec::bridge)

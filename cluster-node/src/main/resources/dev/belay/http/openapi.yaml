@@ -1288,7 +1288,7 @@ components:
       required: [to]
       properties:
         to: {type: string, description: 'a folder that is there on the VM''s servers; each backup is a new folder in it'}
-        keep: {type: integer, format: int32, minimum: 1, maximum: 10000, description: 'so many backups of the VM stay there; left out: all'}
+        keep: {type: integer, format: int32, minimum: 1, maximum: 10000, description: 'how many scheduled backups to keep; left out: all'}
         at: {type: string, default: '03:00', description: the time of day}
         zone: {type: string, default: UTC, description: 'where it is that time, like Europe/Berlin'}
     BackupPlan:

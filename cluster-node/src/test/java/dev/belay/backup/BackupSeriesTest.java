@@ -6,6 +6,7 @@ import dev.belay.model.BackupContext;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -48,7 +49,7 @@ class BackupSeriesTest {
     void aSlowBackupDoesNotRemoveOneThatBeganLater() throws IOException {
         var slow = backups.begin("slow", OURS, 1);
         backups.save("later", OURS, 1);
-        slow.complete(_ -> {});
+        slow.complete(512, _ -> {});
         assertThat(slow.prune().removed()).isEmpty();
     }
 
@@ -146,5 +147,16 @@ class BackupSeriesTest {
                 .isEqualTo(Verification.Integrity.INTACT);
         assertThat(backup.specification().orElseThrow().at("/disks/0/sizeMiB").asInt())
                 .isEqualTo(64);
+    }
+
+    @Test
+    void identicalBackupsOfAStoppedVmDoNotPushOutItsHistory() throws IOException {
+        var running = backups.begin("running", OURS, 0);
+        Files.writeString(running.image("root"), "other data", StandardOpenOption.APPEND);
+        running.complete(512, _ -> {});
+        for (var day : List.of("fri", "sat", "sun")) {
+            backups.save(day, OURS, 2);
+        }
+        assertThat(backups.names()).containsExactly("running", "sun");
     }
 }

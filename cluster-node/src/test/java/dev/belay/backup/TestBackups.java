@@ -40,7 +40,7 @@ public record TestBackups(Path target) {
             throws IOException {
         var writer = begin(name, history, keep, needed);
         writer.removeAbandoned();
-        writer.complete(_ -> {});
+        writer.complete(512, _ -> {});
         return writer.prune();
     }
 

@@ -567,7 +567,7 @@ class CliTest {
             strings = {
                 "vm",
                 "server",
-                "vm reboot web",
+                "vm restart web",
                 "vm show",
                 "vm create",
                 "vm list extra",
@@ -785,7 +785,7 @@ class CliTest {
                 "vm ps | Did you mean: belay vm list",
                 "vm destroy web | Did you mean: belay vm stop <name> --kill",
                 "vm rm web | Did you mean: belay vm delete <name>",
-                "vm reboot web | belay vm stop <name> --wait; belay vm start <name>",
+                "vm reset web | belay vm reboot <name> --kill",
                 "vm migrate web | belay server maintenance <server>",
                 "vm rename web shop | A VM keeps its name",
                 "vm strat web | Did you mean: belay vm start",

@@ -3,10 +3,14 @@ package dev.belay.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
+import dev.belay.decision.vm.life.VmLevels;
+import dev.belay.model.Level;
+import dev.belay.model.VmName;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class FirstStartTest {
@@ -144,6 +148,26 @@ class FirstStartTest {
                             assertThatCode(() -> complaints(field, start + text))
                                     .as(text)
                                     .doesNotThrowAnyException());
+        }
+    }
+
+    @Test
+    void aStaticAddressCountsForDuplicatesAndForIpv6() {
+        var web = ((SpecParser.Parsed) parse(Map.of("address", "192.0.2.7/24"))).spec();
+        assertThat(
+                        TakenAddresses.warnings(
+                                web.withName(new VmName("clone")), Stream.of(web), Caller.ROOT))
+                .hasSize(1);
+        for (boolean dhcp : List.of(true, false)) {
+            var spec =
+                    ((SpecParser.Parsed)
+                                    parse(
+                                            Map.of(
+                                                    "networkConfig",
+                                                    "version: 2\nethernets: {e: {addresses: ['fd00::7/64'], dhcp4: %s}}"
+                                                            .formatted(dhcp))))
+                            .spec();
+            assertThat(VmLevels.unreachable(spec.at(Level.SYSTEM)).isEmpty()).isEqualTo(dhcp);
         }
     }
 }

@@ -626,7 +626,7 @@ class HttpApiTest {
                 "/api/v1",
                 "/api/v2/vms",
                 "/api/v1/vms/",
-                "/api/v1/vms/web/reboot",
+                "/api/v1/vms/web/explode",
                 "/api/v1/vms/a/b/c",
                 "/favicon.ico"
             })

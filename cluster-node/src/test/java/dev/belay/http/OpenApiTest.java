@@ -17,6 +17,7 @@ import dev.belay.decision.overview.Status;
 import dev.belay.decision.vm.words.Departure;
 import dev.belay.decision.vm.words.Explanation.Protection;
 import dev.belay.model.CloudInit;
+import dev.belay.model.CloudNetwork;
 import dev.belay.model.Desired;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
@@ -135,7 +136,6 @@ class OpenApiTest {
                 Arguments.of("Image", ImageResource.ImageView.class),
                 Arguments.of("LackingServer", ImageResource.LackingServer.class),
                 Arguments.of("Nic", NicSpec.class),
-                Arguments.of("CloudInit", CloudInit.class),
                 Arguments.of("Lockstep", LockstepFigures.class),
                 Arguments.of("Failover", FailoverView.class),
                 Arguments.of("Step", FailoverView.StepView.class),
@@ -199,9 +199,9 @@ class OpenApiTest {
 
         var names = new TreeSet<>(own.stream().map(RecordComponent::getName).toList());
         names.addAll(SpecFields.names());
+        assertThat(texts(schema("VM").path("required"))).containsExactlyInAnyOrderElementsOf(names);
+        names.add("secureBoot2023"); // Present only when it is set.
         assertThat(properties("VM")).containsExactlyInAnyOrderElementsOf(names);
-        assertThat(texts(schema("VM").path("required")))
-                .containsExactlyElementsOf(properties("VM"));
         for (var component : own) {
             assertThat(mayBeNull(property("VM", component.getName())))
                     .as(component.getName())
@@ -307,5 +307,19 @@ class OpenApiTest {
 
     private static List<String> names(Enum<?>[] values) {
         return Arrays.stream(values).map(Enum::name).toList();
+    }
+
+    @Test
+    void theSchemaOfCloudInitHasOptionalNetworkFields() {
+        var fields =
+                new ArrayList<>(
+                        Stream.of(CloudInit.class.getRecordComponents())
+                                .map(RecordComponent::getName)
+                                .toList());
+        assertThat(texts(schema("CloudInit").path("required"))).isEqualTo(fields);
+        Stream.of(CloudNetwork.class.getRecordComponents())
+                .forEach(field -> fields.add(field.getName()));
+        assertThat(properties("CloudInit")).containsExactlyInAnyOrderElementsOf(fields);
+        assertThat(properties("CloudInitWish")).containsExactlyInAnyOrderElementsOf(fields);
     }
 }

@@ -262,7 +262,7 @@ class RolesTest {
         answer(create(spec.formatted("web1", 2)), "admin", ELSEWHERE);
 
         assertThat(text(answer(create(spec.formatted("web2", 1)), LIMITED, ELSEWHERE)))
-                .contains("somebody else's", "52:54:00:00:00:01")
+                .contains("cannot access", "52:54:00:00:00:01")
                 .doesNotContain("shop");
         assertThat(text(answer(create(spec.formatted("web2", 3)), LIMITED, ELSEWHERE)))
                 .contains("somebody else's", "VM web1 has the address")

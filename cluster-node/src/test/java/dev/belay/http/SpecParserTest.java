@@ -273,7 +273,7 @@ class SpecParserTest {
                 "cloudInit: {sshKeys: [-----BEGIN]} | cloudInit.sshKeys[0] | .pub file",
                 "cloudInit: {userData: 'packages: []'} | cloudInit.userData | #cloud-config",
                 "cloudInit: {userData: {packages: []}} | cloudInit.userData | begin it with",
-                "cloudInit: {password: x} | cloudInit.password | allowed here: hostname, sshKeys",
+                "cloudInit: {password: x} | cloudInit.password | write it inside userData",
                 "nics: [{bridge: br0, address: 300.1.1.1}] | nics[0].address | IP address",
                 "nics: [{bridge: br0, address: \"10.1\"}] | nics[0].address | IP address",
                 "nics: [{bridge: br0, address: web.example}] | nics[0].address | IP address",

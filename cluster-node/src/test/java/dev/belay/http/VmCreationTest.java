@@ -135,7 +135,7 @@ class VmCreationTest {
                 create("", TestNode.spec("db").replace("\"bridge\": \"br0\"", mac)),
                 422,
                 "invalid-spec",
-                "nics[0].mac: the VM 'web' has 52:54:00:00:00:01 on br0");
+                "nics[0].mac: VM 'web' has 52:54:00:00:00:01 on br0");
     }
 
     @Test

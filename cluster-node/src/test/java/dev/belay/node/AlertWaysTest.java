@@ -1,6 +1,7 @@
 package dev.belay.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.belay.admin.Delivery;
 import dev.belay.decision.overview.Alert;
@@ -8,6 +9,7 @@ import dev.belay.decision.overview.Concern;
 import dev.belay.model.VmName;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -60,5 +62,12 @@ class AlertWaysTest {
                                 .all().stream().map(way -> way.test(ALERT)))
                 .containsExactly(
                         Delivery.failed("command", "it ended with status 3. no mail server"));
+    }
+
+    @Test
+    void deliveredAlertsSurviveARestart(@TempDir Path folder) {
+        new DeliveredAlerts(folder).write(List.of(ALERT));
+        await().atMost(Duration.ofMinutes(1))
+                .until(new DeliveredAlerts(folder)::read, List.of(ALERT)::equals);
     }
 }

@@ -230,7 +230,9 @@ class JoinCommandTest {
             assertThat(TunnelPlan.read(folder.resolve(node + "/tunnel/peers")))
                     .isEqualTo(TunnelPlan.NONE);
         }
-        assertThat(said.toString()).doesNotContain("encrypted");
+        assertThat(said.toString())
+                .containsOnlyOnce("NOT encrypted")
+                .doesNotContain("is encrypted");
     }
 
     @Test

@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 
 /** The little of a node's HTTP API that the lab itself needs. */
 final class LabApi {
@@ -72,7 +73,9 @@ final class LabApi {
     static boolean isVersionPending(URI api) {
         try {
             var answer = send(QUICK, request(QUICK, api, "/api/v1/cluster/version").GET().build());
-            return answer.statusCode() == 503 || body(answer).hasNonNull("next");
+            return answer.statusCode() == 200
+                    ? body(answer).hasNonNull("next")
+                    : !Set.of(401, 404).contains(answer.statusCode());
         } catch (IOException _) {
             return true;
         }

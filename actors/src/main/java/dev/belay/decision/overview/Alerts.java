@@ -1,6 +1,7 @@
 package dev.belay.decision.overview;
 
 import dev.belay.decision.overview.Alert.Occasion;
+import dev.belay.model.VmName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -11,6 +12,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Turns problems into messages: when one has lasted a moment, when it gets worse, and when it is
@@ -18,10 +21,8 @@ import java.util.function.Function;
  * not have been delivered: rather twice than never.
  *
  * @param known by the IDs of the problems
- * @param earlier problems that were reported before this process started, with their {@link
- *     Alert#begun}
  */
-public record Alerts(Map<String, Known> known, Map<String, Instant> earlier) {
+public record Alerts(Map<String, Known> known) {
     /** Most failovers are over by then, and one cause has drawn all its VMs to it. */
     static final Duration SETTLES = Duration.ofSeconds(15);
 
@@ -44,12 +45,26 @@ public record Alerts(Map<String, Known> known, Map<String, Instant> earlier) {
      * @param reported the problem as people know it
      * @param news since when there is something that they do not know
      * @param gone since when it is over
+     * @param better since when it is less severe than reported
      */
     record Known(
             Instant begun,
             Optional<Concern> reported,
             Optional<Instant> news,
-            Optional<Instant> gone) {}
+            Optional<Instant> gone,
+            Optional<Instant> better) {
+        Known(
+                Instant begun,
+                Optional<Concern> reported,
+                Optional<Instant> news,
+                Optional<Instant> gone) {
+            this(begun, reported, news, gone, Optional.empty());
+        }
+
+        static Known of(Instant begun, Concern reported) {
+            return new Known(begun, Optional.of(reported), Optional.empty(), Optional.empty());
+        }
+    }
 
     /**
      * The result of one look.
@@ -60,7 +75,17 @@ public record Alerts(Map<String, Known> known, Map<String, Instant> earlier) {
 
     public Alerts {
         known = Map.copyOf(known);
-        earlier = Map.copyOf(earlier);
+    }
+
+    /** Continues after a restart, with the alerts that were open and delivered before it. */
+    public static Alerts resuming(List<Alert> open) {
+        return new Alerts(
+                open.stream()
+                        .collect(
+                                Collectors.toMap(
+                                        alert -> alert.concern().id(),
+                                        alert -> Known.of(alert.begun(), alert.concern()),
+                                        (one, _) -> one)));
     }
 
     /** Returns the IDs of all problems that are not over, reported or not. */
@@ -93,11 +118,12 @@ public record Alerts(Map<String, Known> known, Map<String, Instant> earlier) {
         var next = new HashMap<String, Known>();
         var messages = new ArrayList<Alert>();
         for (var concern : concerns) {
-            boolean wasReported =
-                    Optional.ofNullable(known.get(concern.id()))
-                            .flatMap(Known::reported)
-                            .isPresent();
-            if (isWorthIt(concern) || wasReported) {
+            var reported = Optional.ofNullable(known.get(concern.id())).flatMap(Known::reported);
+            // A VM that runs again may still be unprotected: that is another problem with the same
+            // ID.
+            boolean isSuperseded =
+                    concern.kind() == Concern.Kind.VM && reported.flatMap(resolution).isPresent();
+            if ((isWorthIt(concern) || reported.isPresent()) && !isSuperseded) {
                 next.put(concern.id(), present(concern, now, duty, messages));
             }
         }
@@ -109,7 +135,7 @@ public record Alerts(Map<String, Known> known, Map<String, Instant> earlier) {
                         .ifPresent(still -> next.put(id, still));
             }
         });
-        return new Step(new Alerts(next, Map.of()), messages);
+        return new Step(new Alerts(next), messages);
     }
 
     private static boolean isWorthIt(Concern concern) {
@@ -119,9 +145,16 @@ public record Alerts(Map<String, Known> known, Map<String, Instant> earlier) {
     }
 
     private Known present(Concern concern, Instant now, Duty duty, List<Alert> messages) {
-        var before = known.getOrDefault(concern.id(), first(concern, now));
+        var before =
+                known.getOrDefault(
+                        concern.id(),
+                        new Known(
+                                begun(concern, now),
+                                Optional.empty(),
+                                Optional.empty(),
+                                Optional.empty()));
         if (before.reported().filter(old -> !isWorse(concern, old)).isPresent()) {
-            return new Known(before.begun(), before.reported(), Optional.empty(), Optional.empty());
+            return improved(before, concern, now);
         }
         var since = before.news().filter(now::isAfter).orElse(now);
         if (!isSent(since.plus(concern.needsSomebody() ? SETTLES : SELF_HEALING), now, duty)) {
@@ -135,26 +168,39 @@ public record Alerts(Map<String, Known> known, Map<String, Instant> earlier) {
                             concern,
                             before.begun()));
         }
-        return new Known(before.begun(), Optional.of(concern), Optional.empty(), Optional.empty());
+        return Known.of(before.begun(), concern);
     }
 
-    /**
-     * After a restart, VMs that are down are reported again: the earlier message may not have named
-     * them.
-     */
-    private Known first(Concern concern, Instant now) {
-        return new Known(
-                earlier.getOrDefault(concern.id(), begun(concern, now)),
-                Optional.of(concern)
-                        .filter(_ -> earlier.containsKey(concern.id()) && concern.down().isEmpty()),
-                Optional.empty(),
-                Optional.empty());
+    /** Lowers the baseline after a lasting improvement, so that a relapse is reported. */
+    private static Known improved(Known before, Concern concern, Instant now) {
+        var old = before.reported().orElseThrow();
+        if (!isWorse(old, concern)) {
+            return Known.of(before.begun(), old);
+        }
+        var since = before.better().orElse(now);
+
+        return now.isBefore(since.plus(SELF_HEALING))
+                ? new Known(
+                        before.begun(),
+                        before.reported(),
+                        Optional.empty(),
+                        Optional.empty(),
+                        Optional.of(since))
+                : Known.of(before.begun(), concern);
     }
 
     private static boolean isWorse(Concern now, Concern reported) {
         return now.urgency().compareTo(reported.urgency()) < 0
                 || !Set.copyOf(reported.down()).containsAll(now.down())
-                || (now.kind() == Concern.Kind.ACCESS && !now.title().equals(reported.title()));
+                || !affected(reported).containsAll(now.unprotected())
+                || (now.kind() != Concern.Kind.VM
+                        && now.needsSomebody()
+                        && !now.title().equals(reported.title()));
+    }
+
+    private static Set<VmName> affected(Concern concern) {
+        return Stream.concat(concern.down().stream(), concern.unprotected().stream())
+                .collect(Collectors.toSet());
     }
 
     private static Optional<Known> absent(

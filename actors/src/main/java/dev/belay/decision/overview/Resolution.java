@@ -4,6 +4,7 @@ import dev.belay.decision.cluster.BackupPlans;
 import dev.belay.decision.cluster.DrillPlan;
 import dev.belay.decision.overview.Alert.Occasion;
 import dev.belay.model.VmName;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -11,7 +12,11 @@ import java.util.stream.Stream;
  * Decides whether a problem that has left the list is really over. It may only be hidden by a worse
  * one.
  */
-public record Resolution(Seen seen, BackupPlans backups, DrillPlan drills) {
+public record Resolution(
+        Seen seen, Map<VmName, Condition> conditions, BackupPlans backups, DrillPlan drills) {
+    /** Begins the ID of a failing heartbeat, which belongs to whichever node leads. */
+    public static final String HEARTBEAT = "heartbeat/";
+
     private static final Optional<Occasion> OPEN = Optional.empty();
     private static final Optional<Occasion> RESOLVED = Optional.of(Occasion.RESOLVED);
     private static final Optional<Occasion> CLOSED = Optional.of(Occasion.CLOSED);
@@ -32,7 +37,8 @@ public record Resolution(Seen seen, BackupPlans backups, DrillPlan drills) {
             case DRILL -> drills.monthly().isEmpty() ? CLOSED : ofNode(subject);
             case NETWORK -> seen.nodes().stream().allMatch(Resolution::answers) ? RESOLVED : OPEN;
             case ACCESS -> concern.id().startsWith(Expiry.CERTIFICATE) ? ofNode(subject) : RESOLVED;
-            case SERVER, WITNESS, COMPONENT, CLOCK, FENCE_AGENT, ALERTS -> ofNode(subject);
+            case SERVER, WITNESS, COMPONENT, CLOCK, FENCE_AGENT -> ofNode(subject);
+            case ALERTS -> concern.id().startsWith(HEARTBEAT) ? RESOLVED : ofNode(subject);
         };
     }
 
@@ -49,7 +55,7 @@ public record Resolution(Seen seen, BackupPlans backups, DrillPlan drills) {
     }
 
     private Optional<Occasion> ofVms(Concern concern) {
-        var conditions = seen.conditions();
+
         var result = RESOLVED;
         for (var vm :
                 Stream.concat(concern.down().stream(), concern.unprotected().stream()).toList()) {

@@ -9,7 +9,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
@@ -19,7 +18,7 @@ class AlertsTest {
 
     /** A node that looks each second. */
     private static final class Node {
-        private Alerts alerts = new Alerts(Map.of(), Map.of());
+        private Alerts alerts = Alerts.resuming(List.of());
         private Alerts.Duty otherwise = Alerts.Duty.FOLLOWS;
         private Optional<Alert.Occasion> outcome = Optional.of(Alert.Occasion.RESOLVED);
         private Instant now = START;
@@ -157,7 +156,7 @@ class AlertsTest {
         var old = concern("server/alpha", Urgency.SOON, Optional.of(START.minusSeconds(3600)));
         var node = new Node();
 
-        node.alerts = new Alerts(Map.of(), Map.of(old.id(), START));
+        node.alerts = Alerts.resuming(List.of(new Alert(Alert.Occasion.OPENED, old, START)));
         node.sees(Duration.ofMinutes(5), true, old);
         assertThat(node.told).isEmpty();
         node.sees(Duration.ofMinutes(1), true);
@@ -185,5 +184,49 @@ class AlertsTest {
         assertThat(node.told).hasSize(1);
         node.sees(Duration.ofHours(1), true, concern(LOST.id(), Urgency.NOW, Optional.empty()));
         assertThat(node.told).containsExactly(LOST.title(), LOST.title());
+    }
+
+    @Test
+    void aRelapseIsReported() {
+        var worse = concern(LOST.id(), Urgency.NOW, Optional.empty());
+        var node = new Node();
+        List.of(worse, LOST, worse)
+                .forEach(concern -> node.sees(Duration.ofHours(1), true, concern));
+        assertThat(node.told).hasSize(2);
+    }
+
+    @Test
+    void aVmThatRunsUnprotectedIsNoLongerDown() {
+        var web = List.of(new VmName("web"));
+        var node = new Node();
+        node.outcome = Optional.empty();
+        node.sees(
+                Duration.ofMinutes(1),
+                true,
+                new Concern(
+                        "vm/web",
+                        Kind.VM,
+                        Urgency.NOW,
+                        Optional.empty(),
+                        "down",
+                        "",
+                        "",
+                        web,
+                        List.of()));
+        node.outcome = Optional.of(Alert.Occasion.RESOLVED);
+        node.sees(
+                Duration.ofMinutes(1),
+                true,
+                new Concern(
+                        "vm/web",
+                        Kind.VM,
+                        Urgency.NONE,
+                        Optional.empty(),
+                        "unprotected",
+                        "",
+                        "",
+                        List.of(),
+                        web));
+        assertThat(node.told).containsExactly("down", "Resolved: down");
     }
 }

@@ -20,7 +20,9 @@ class NotGreenTest {
         var vm = PAIR.vm().desiring(Desired.STOPPED, false);
         var status =
                 Status.of(
-                        new Sights().with(new VmState.Stopping(vm, PAIR.primary(), false)).seen());
+                        new Sights()
+                                .with(new VmState.Stopping(vm, PAIR.primary(), false, true))
+                                .seen());
         assertThat(status.sentence()).isEqualTo("web is shutting down");
         assertThat(status.health()).isEqualTo(Health.DEGRADED);
         assertThat(status.act()).isFalse();

@@ -19,7 +19,11 @@ class ResolutionTest {
 
     private static Optional<Alert.Occasion> outcome(
             Sights sights, String id, Concern.Kind kind, BackupPlan... plans) {
-        return new Resolution(sights.seen(), new BackupPlans(List.of(plans)), DrillPlan.NEW)
+        return new Resolution(
+                        sights.seen(),
+                        sights.seen().conditions(),
+                        new BackupPlans(List.of(plans)),
+                        DrillPlan.NEW)
                 .of(
                         new Concern(
                                 id,

@@ -2,6 +2,7 @@ package dev.belay.qemu.backup;
 
 import dev.belay.backup.BackupSeries;
 import dev.belay.backup.BackupWriter;
+import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StepNews;
 import dev.belay.qemu.replica.Replica;
@@ -34,6 +35,7 @@ public final class Backup implements GuestLine {
     private final BackupWriter writer;
     private final BackupSource source;
     private final ImageSaving saving;
+    private final QemuImg images;
     private final StepNews news = new StepNews();
 
     /** Why it was aborted; empty if it was not. */
@@ -47,6 +49,7 @@ public final class Backup implements GuestLine {
     private Backup(QemuSettings settings, BackupJob job, Opener opener) throws IOException {
         this.job = job;
         saving = new ImageSaving(settings);
+        images = new QemuImg(settings);
         mount = BackupTarget.check(Path.of(job.order().folder()).resolveSibling(""), job);
         writer = new BackupWriter(job.disks().vm().value(), job.order(), job.history());
         try {
@@ -105,12 +108,18 @@ public final class Backup implements GuestLine {
             writer.removeAbandoned();
             copy(disks);
             source.release();
-            writer.complete(percent -> {
-                if (!fault.isEmpty()) {
-                    throw new HypervisorException(fault, false);
-                }
-                news.percent(COPIED + percent * (100 - COPIED) / 100);
-            });
+            long bytes =
+                    disks.keySet().stream()
+                            .mapToLong(disk -> images.dataBytes(disk, writer.image(disk)))
+                            .sum();
+            writer.complete(
+                    bytes,
+                    percent -> {
+                        if (!fault.isEmpty()) {
+                            throw new HypervisorException(fault, false);
+                        }
+                        news.percent(COPIED + percent * (100 - COPIED) / 100);
+                    });
             report(writer.prune());
         } catch (IOException | RuntimeException e) {
             source.release();

@@ -83,6 +83,7 @@ final class BackupTarget {
                                 "%s is listed in /etc/fstab, but is not mounted. Mount it"
                                         .formatted(point));
                     });
+            job.history().ifPresent(known -> requireScheduled(target, mount, known));
             requireSame(
                     target,
                     mount,
@@ -134,6 +135,19 @@ final class BackupTarget {
                                     now.fileSystem(),
                                     now.point(),
                                     ACCEPT));
+        }
+    }
+
+    /** Belay 0.2.0 recorded no mounts, so its schedules are checked by their backups. */
+    static void requireScheduled(Path target, Mount now, BackupContext known) {
+        if (known.previous().isEmpty()
+                && !known.recorded().isEmpty()
+                && now.point().equals("/")
+                && known.recorded().stream()
+                        .noneMatch(name -> Files.isDirectory(target.resolve(name)))) {
+            throw refusal(
+                    "%s has none of this schedule's earlier backups, and nothing is mounted there. Mount the backup storage. %s"
+                            .formatted(target, ACCEPT));
         }
     }
 

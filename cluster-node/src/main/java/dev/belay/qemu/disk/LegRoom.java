@@ -1,7 +1,10 @@
 package dev.belay.qemu.disk;
 
+import dev.belay.backup.BackupDirectory;
+import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -66,6 +69,26 @@ public final class LegRoom {
                 : new Little(
                         "The disk '%s' may grow to %s, and the file system of %s has %s in all: once that is full, the VM stands still"
                                 .formatted(disk.name(), amount(size), folder, amount(all)));
+    }
+
+    /**
+     * Tells why a backup does not fit now. The disks of a VM that it replaces stay, so their space
+     * does not count.
+     */
+    public Optional<String> tooFullToRestore(VmSpec spec) {
+        long needed =
+                spec.disks().stream()
+                        .filter(disk -> disk.kind() == DiskKind.MIRRORED && disk.sizeMiB() > 0)
+                        .flatMap(disk -> disk.path().stream())
+                        .map(image -> new BackupDirectory(Path.of(image).resolveSibling("")))
+                        .distinct()
+                        .mapToLong(BackupDirectory::restoredBytes)
+                        .sum();
+        long free = needed == 0 ? 0 : paths.root().toFile().getUsableSpace();
+        return Optional.of(
+                        "The backup needs %s in %s, and %s are free. Free some space; belay vm disks lists old disks."
+                                .formatted(amount(needed), paths.root(), amount(free)))
+                .filter(_ -> needed > free);
     }
 
     /** Makes a file as long as a disk, with nothing in what is new of it. */

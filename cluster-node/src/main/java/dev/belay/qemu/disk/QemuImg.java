@@ -26,7 +26,7 @@ public final class QemuImg {
     private final String program;
     private final ImageEnd end;
 
-    QemuImg(QemuSettings settings) {
+    public QemuImg(QemuSettings settings) {
         program = settings.img().toString();
         end = new ImageEnd(settings);
     }
@@ -46,11 +46,23 @@ public final class QemuImg {
         return told(raw, leg.toString(), "info").path("actual-size").asLong();
     }
 
+    /** Returns the space that an uncompressed copy of a qcow2 image needs. */
+    public long dataBytes(String disk, Path image) {
+        return dataBytes(
+                new DiskSpec(disk, DiskKind.MIRRORED, Optional.empty(), "qcow2", 0),
+                image.toString());
+    }
+
+    /** Only a measurement for qcow2 leaves out the holes. */
+    private long dataBytes(DiskSpec disk, String image) {
+        return told(disk, image, "measure", "-O", "qcow2").path("required").asLong();
+    }
+
     private JsonNode told(DiskSpec disk, String image, String... command) {
         var words = new ArrayList<>(List.of(program));
         words.addAll(List.of(command));
         words.addAll(List.of("-U", "--output=json", "-f", disk.format(), image));
-        var result = run("be as large as " + image, disk.name(), words);
+        var result = run("be measured from " + image, disk.name(), words);
         try {
             return StoredJson.MAPPER.readTree(result);
         } catch (JsonProcessingException e) {
@@ -62,8 +74,7 @@ public final class QemuImg {
     void copy(DiskSpec disk, String image, Path to) throws IOException {
         end.refuseCutOff(disk);
         // A full disk would hurt others, the journal's voter first of all.
-        // How much of it holds data, uncompressed, only this format's measure tells.
-        long needed = told(disk, image, "measure", "-O", "qcow2").path("required").asLong();
+        long needed = dataBytes(disk, image);
         long free = Files.getFileStore(to.getParent()).getUsableSpace();
         if (needed > free) {
             throw new HypervisorException(

@@ -93,7 +93,7 @@ final class UefiVariables {
         Arrays.fill(out, first, (int) end, ERASED);
         int at = first;
         boolean changed = false;
-        for (var variable : variables(in, first, end)) {
+        for (var variable : variables(flash, first, end)) {
             var extended = withCertificates(variable);
             changed |= extended.length > variable.length;
             require(at + extended.length <= end, "it is full");
@@ -103,7 +103,8 @@ final class UefiVariables {
         return changed ? out : flash;
     }
 
-    private static List<byte[]> variables(ByteBuffer in, int first, long end) {
+    private static List<byte[]> variables(byte[] flash, int first, long end) {
+        var in = littleEndian(flash);
         var valid = new ArrayList<byte[]>();
         int at = first;
         while (at + HEADER <= end && in.getShort(at) == START) {
@@ -117,7 +118,7 @@ final class UefiVariables {
                                     + Integer.toUnsignedLong(in.getInt(at + DATA_SIZE_AT));
             require(at + length <= end, "a variable is damaged");
             if (state == ADDED || state == BEING_REPLACED) {
-                valid.add(Arrays.copyOfRange(in.array(), at, at + (int) length));
+                valid.add(Arrays.copyOfRange(flash, at, at + (int) length));
             }
             at = aligned(at + (int) length);
         }
@@ -141,10 +142,14 @@ final class UefiVariables {
                 }
             }
         }
-        var result = littleEndian(out.toByteArray());
-        return result.putInt(
-                        DATA_SIZE_AT, result.getInt(DATA_SIZE_AT) + out.size() - variable.length)
-                .array();
+        var result = out.toByteArray();
+        littleEndian(result)
+                .putInt(
+                        DATA_SIZE_AT,
+                        littleEndian(variable).getInt(DATA_SIZE_AT)
+                                + result.length
+                                - variable.length);
+        return result;
     }
 
     private static byte[] signatureList(byte[] certificate) {

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.model.BackupContext;
+import dev.belay.model.BackupOptions;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import java.io.IOException;
@@ -72,5 +74,17 @@ class BackupTargetTest {
             Files.writeString(disk, "new");
             assertThatThrownBy(source::requireUnchanged).hasMessageContaining("was started");
         });
+    }
+
+    @Test
+    void anUpdatedScheduleNoticesThatItsShareIsGone() throws IOException {
+        var known =
+                new BackupContext(
+                        "a", "1", BackupOptions.DAILY, List.of(), List.of("last"), List.of());
+        assertThatThrownBy(() -> BackupTarget.requireScheduled(target, ROOT, known))
+                .hasMessageContaining("nothing is mounted");
+        Files.createDirectory(target.resolve("last"));
+        assertThatCode(() -> BackupTarget.requireScheduled(target, ROOT, known))
+                .doesNotThrowAnyException();
     }
 }

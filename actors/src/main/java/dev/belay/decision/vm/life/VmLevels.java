@@ -65,13 +65,13 @@ public final class VmLevels {
     /** Tells why clients cannot reach the VM at its level (safety.md 23). */
     public static Optional<String> unreachable(VmSpec spec) {
         if (spec.level() != Level.SYSTEM
-                || spec.address().isEmpty()
+                || (spec.address().isEmpty() && !spec.cloudNetwork().configuresOnlyIpv6())
                 || !spec.addresses().allMatch(address -> address.contains(":"))) {
             return Optional.empty();
         }
         return Optional.of(
                 "Clients cannot reach it at %s: level system drops IPv6. Give it an IPv4 address, or lower its level: belay vm protect %s --level component"
-                        .formatted(spec.address().orElseThrow(), spec.name()));
+                        .formatted(spec.address().orElse("its address"), spec.name()));
     }
 
     /** Tells what nobody has seen work at the VM's level, though nothing speaks against it. */

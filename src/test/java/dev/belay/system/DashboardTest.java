@@ -1,0 +1,28 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+
+class DashboardTest {
+    @Test
+    void noTileIsGreenWithoutData() throws IOException {
+        var panels =
+                new ObjectMapper()
+                        .readTree(Path.of("../../deployment/package/belay-dashboard.json").toFile())
+                        .path("panels");
+        assertThat(panels.valueStream().filter(panel -> panel.path("type").asText().equals("stat")))
+                .isNotEmpty()
+                .allSatisfy(tile -> {
+                    assertThat(tile.at("/targets/0/expr").asText()).doesNotContain("vector(");
+                    assertThat(tile.at("/targets/0/instant").asBoolean())
+                            .as("no old value is shown")
+                            .isTrue();
+                    assertThat(tile.at("/fieldConfig/defaults/thresholds/steps/0/color").asText())
+                            .isEqualTo("red");
+                });
+    }
+}

@@ -1,0 +1,75 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.lab.TestVm;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Real guests that sleep and reboot. */
+@Tag("guests")
+class GuestPowerTest {
+    @RegisterExtension static final LabExtension LAB = new LabExtension("power");
+
+    private final Cluster cluster = new Cluster(LAB.lab());
+
+    @Test
+    void aGuestThatSuspendsItselfIsWoken(@TempDir Path folder) throws IOException {
+        // Waking boots this program again, as it has no resume vector.
+        var program =
+                HexFormat.of()
+                        .parseHex(
+                                "b060e670e4713c5a740e" // Is the flag in CMOS set? Then go to awake.
+                                        + "b05ae671" // Set it.
+                                        + "ba0406b80024eff4ebfd" // Enter S3, and halt.
+                                        + "baf803b07eeeb00aeef4ebfd"); // awake: Print a tilde, and
+        // halt.
+        var image =
+                Files.write(
+                        folder.resolve("sleeper.img"),
+                        ByteBuffer.allocate(1 << 20)
+                                .put(program)
+                                .putShort(510, (short) 0x55AA)
+                                .array());
+        var spec =
+                """
+                {"name": "sleeper", "memoryMiB": 64, "disks": [{"name": "root", "kind": "mirrored", "image": "%s"}]}
+                """
+                        .formatted(image);
+        assertThat(Api.call(LAB.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
+
+        await().atMost(Cluster.PATIENCE)
+                .until(() -> Api.text(LAB.lab(), "/api/v1/vms/sleeper/console").contains("~"));
+        cluster.delete("sleeper");
+    }
+
+    @Test
+    void aVmInLockstepRebootsAndResetsWithItsData() {
+        var guest = cluster.create("web", TestVm.Disk.MIRRORED);
+        assertThat(Api.call(LAB.lab(), "POST", "/api/v1/vms/web/protect?level=system", "").status())
+                .isEqualTo(202);
+        for (boolean kill : List.of(false, true)) {
+            LAB.lab().awaitLockstep("web", Cluster.PATIENCE);
+            var boot = await().atMost(Cluster.PATIENCE).until(guest::bootId, Optional::isPresent);
+            assertThat(guest.append("kept")).isPresent();
+
+            var answer = Api.call(LAB.lab(), "POST", "/api/v1/vms/web/reboot?kill=" + kill, "");
+
+            assertThat(answer.status()).as(answer.detail()).isEqualTo(202);
+            await().atMost(Cluster.PATIENCE)
+                    .until(guest::bootId, now -> now.isPresent() && !now.equals(boot));
+        }
+        assertThat(guest.lines()).isEqualTo(2);
+        cluster.delete("web");
+    }
+}
