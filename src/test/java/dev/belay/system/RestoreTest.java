@@ -51,7 +51,7 @@ class RestoreTest {
             throws IOException {
         var guest = cluster.create("web", TestVm.Disk.MIRRORED);
         assertThat(guest.append("kept")).contains(1L);
-        Script.run("mount", "-t", "tmpfs", "share", target.toString());
+        onServers("mount --bind %1$s %1$s".formatted(target));
         try {
             vm("stop web --wait");
             var backup = backUp(target, "");
@@ -65,11 +65,12 @@ class RestoreTest {
             var next = backUp(target, " --keep 1");
             assertThat(backup).doesNotExist();
             serversRefuseDamage(next);
+            Script.run("rm", "-r", next.toString());
         } finally {
-            Script.run("umount", "--lazy", target.toString());
+            onServers("umount --lazy " + target);
         }
         assertThat(Api.call(LAB.lab(), "POST", "/api/v1/vms/web/backup?to=" + target, "").detail())
-                .contains("not mounted", "tmpfs share");
+                .contains("not mounted", "--accept-mount");
         assertThat(target).isEmptyDirectory();
 
         var first = cluster.server("web");
@@ -108,5 +109,13 @@ class RestoreTest {
                 .hasMessageContaining("The backup needs")
                 .hasMessageNotContaining("Powering off");
         Files.writeString(manifest, original);
+    }
+
+    /** Each server has its own mount namespace. */
+    private void onServers(String command) throws IOException {
+        for (var server : LAB.lab().servers()) {
+            Script.run(
+                    "nsenter -m -t %d %s".formatted(cluster.process(server), command).split(" "));
+        }
     }
 }

@@ -133,7 +133,7 @@ final class ImageResource {
                                                 Code.CONFLICT,
                                                 Carrier.sentence(refused.message())
                                                         + " Nothing was changed.",
-                                                "Do what the detail says, and try again.")))
+                                                "Fix that, then repeat the request.")))
                 .thenApply(news ->
                         HttpResponse.create()
                                 .withEntity(
