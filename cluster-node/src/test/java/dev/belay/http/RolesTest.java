@@ -265,7 +265,7 @@ class RolesTest {
                 .contains("cannot access", "52:54:00:00:00:01")
                 .doesNotContain("shop");
         assertThat(text(answer(create(spec.formatted("web2", 3)), LIMITED, ELSEWHERE)))
-                .contains("somebody else's", "VM web1 has the address")
+                .contains("cannot access", "VM 'web1' has the address")
                 .doesNotContain("shop");
     }
 
