@@ -160,6 +160,11 @@ final class Fields {
         return number.map(BigDecimal::intValueExact).orElse(least);
     }
 
+    /** Reads a flag that has no default. */
+    Optional<Boolean> flag(String field) {
+        return has(field) ? Optional.of(flag(field, false)) : Optional.empty();
+    }
+
     /** True or false, as YAML writes them or as people do. */
     boolean flag(String field, boolean otherwise) {
         return text(field, 100)

@@ -94,9 +94,7 @@ record FirstStart(CloudInit cloudInit, CloudNetwork network) {
                 && address.get().contains(":") != gateway.get().contains(":")) {
             wish.fault("gateway", "expected the same IP version as in address");
         }
-        var refresh =
-                Optional.of(wish.flag("refreshNetwork", true))
-                        .filter(_ -> wish.has("refreshNetwork"));
+        var refresh = wish.flag("refreshNetwork");
         return new CloudNetwork(refresh, config, address, gateway, dns);
     }
 

@@ -46,8 +46,7 @@ record SpecPatch(
                         .filter(_ -> fields.has("memoryMiB")),
                 number(fields, "priority", 0, 1000),
                 sizes,
-                Optional.of(fields.flag("secureBoot2023", false))
-                        .filter(_ -> fields.has("secureBoot2023")));
+                fields.flag("secureBoot2023"));
     }
 
     private static Optional<Integer> number(Fields fields, String name, int least, int most) {

@@ -105,7 +105,7 @@ final class SpecReader {
         var budget = latencyBudget();
         var shutdown = shutdown();
         boolean guestAgent = vm.flag("guestAgent", false);
-        var screen = Optional.of(vm.flag("screen", true)).filter(_ -> vm.has("screen"));
+        var screen = vm.flag("screen");
         var system = vm.choice("system", Choice.SYSTEM).orElse(GuestSystem.LINUX);
         var cdroms = vm.list("cdroms", MOST_SATA, this::cdrom);
         unique("cdroms", cdroms.stream().map(CdromSpec::name).toList());

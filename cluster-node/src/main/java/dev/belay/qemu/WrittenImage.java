@@ -1,11 +1,11 @@
 package dev.belay.qemu;
 
+import dev.belay.backup.Checksum;
 import dev.belay.replica.DurableFile;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
@@ -65,16 +65,8 @@ record WrittenImage(long bytes, String sum) {
     /** Reads a file that another program has written, and returns when all of it is on the disk. */
     static WrittenImage of(Path file) throws IOException {
         DurableFile.force(file);
-        var sum = sha256();
-        long bytes = 0;
-        try (var in = Files.newInputStream(file)) {
-            var block = new byte[BLOCK];
-            for (int n = in.read(block); n >= 0; n = in.read(block)) {
-                sum.update(block, 0, n);
-                bytes += n;
-            }
-        }
-        return new WrittenImage(bytes, HexFormat.of().formatHex(sum.digest()));
+        var sum = Checksum.of(file, _ -> {});
+        return new WrittenImage(sum.bytes(), sum.sha256());
     }
 
     private static MessageDigest sha256() {

@@ -83,7 +83,7 @@ final class EarlierLegs {
         return Optional.empty();
     }
 
-    private boolean isOwn(VmName vm, Past past) throws IOException {
+    boolean isOwn(VmName vm, Past past) throws IOException {
         return marks.since(vm).map(past::owns).orElse(past.ran());
     }
 

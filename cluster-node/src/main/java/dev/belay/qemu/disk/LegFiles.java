@@ -182,7 +182,7 @@ public final class LegFiles {
                 mirrored(spec).stream()
                         .collect(Collectors.toMap(DiskSpec::name, disk -> paths.leg(vm, disk)));
         var mark = marks.of(vm);
-        if (!marks.since(vm).map(past::owns).orElse(past.ran())
+        if (!earlier.isOwn(vm, past)
                 || Files.exists(paths.setBackFile(vm))
                 || mark.filter(m -> m.kind() != Mark.Kind.OVERLAID).isPresent()
                 || !files.values().stream().allMatch(Files::exists)) {
