@@ -30,13 +30,16 @@ final class ClusterJoiner {
     private static final Duration BETWEEN_TRIES = Duration.ofMillis(300);
     private static final Duration FOUNDING = Duration.ofSeconds(1);
 
+    /** Generous, because giving up on a founder that is only slow makes it restart. */
+    private static final int LOOKS_FOR_FOUNDER = 3;
+
     private final ActorSystem<?> system;
     private final NodeDirectory directory;
     private final ClusterFormation formation;
     private final Duration look;
     private final BooleanSupplier hearsQuorum;
     private final Runnable startAnew;
-    private final UUID run = UUID.randomUUID();
+    private UUID run = UUID.randomUUID();
     private volatile long generation = -1;
     private String reason = "";
 
@@ -74,11 +77,10 @@ final class ClusterJoiner {
 
     private void join() {
         try {
-            insist(() ->
-                    formation
-                            .booted(directory.self(), run)
-                            .toCompletableFuture()
-                            .get(5, TimeUnit.SECONDS));
+            var registration =
+                    new BootRegistration(
+                            formation.newestGeneration(), look.multipliedBy(LOOKS_FOR_FOUNDER));
+            register();
             // Without itself in the list a node never founds a cluster on its own account.
             Cluster.get(system).manager().tell(new JoinSeedNodes(others()));
             long lookUntil = System.nanoTime() + look.toNanos();
@@ -87,6 +89,17 @@ final class ClusterJoiner {
                 // The one that took this node in may have gone before it made it a member.
                 if (isJoining() && leavesIf(left)) {
                     return;
+                }
+                if (!isJoining()
+                        && generation < 0
+                        && registration.isDueAgain(
+                                formation.newestGeneration(),
+                                Duration.ofNanos(System.nanoTime()))) {
+                    LOG.info(
+                            "no member of cluster generation {} answers; registering again",
+                            formation.newestGeneration());
+                    run = UUID.randomUUID();
+                    register();
                 }
                 // Where every voter booted anew there is nothing to look for.
                 askToFound(System.nanoTime() < lookUntil);
@@ -103,6 +116,14 @@ final class ClusterJoiner {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    private void register() throws InterruptedException {
+        insist(() ->
+                formation
+                        .booted(directory.self(), run)
+                        .toCompletableFuture()
+                        .get(5, TimeUnit.SECONDS));
     }
 
     private void awaitMembership(Duration atMost) throws InterruptedException {

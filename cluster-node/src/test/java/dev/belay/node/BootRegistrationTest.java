@@ -1,0 +1,26 @@
+package dev.belay.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+class BootRegistrationTest {
+    @Test
+    void eachFounderGetsItsFullTimeAndIsGivenUpOnce() {
+        var registration = new BootRegistration(1, Duration.ofSeconds(24));
+        var generations = new TreeMap<>(Map.of(0, 1, 100, 2, 110, 3, 200, 4));
+
+        var due =
+                IntStream.range(0, 300)
+                        .filter(second ->
+                                registration.isDueAgain(
+                                        generations.floorEntry(second).getValue(),
+                                        Duration.ofSeconds(second)));
+
+        assertThat(due).containsExactly(134, 224);
+    }
+}

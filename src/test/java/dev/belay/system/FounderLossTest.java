@@ -1,0 +1,56 @@
+package dev.belay.system;
+
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.lab.TestVm;
+import java.io.IOException;
+import java.util.Optional;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** After all nodes restart, one founds the cluster. It may die before the others have joined. */
+@Tag("join")
+class FounderLossTest {
+    @RegisterExtension static final LabExtension LAB = new LabExtension("founder");
+
+    @Test
+    void theOthersFoundAnotherCluster() throws IOException {
+        var lab = LAB.lab();
+        lab.nodes().forEach(lab::crashForGood);
+        // The journal works, but nobody can join the founder.
+        onAllNodes(
+                "add table inet founder; add chain inet founder c { type filter hook input priority 0; }; add rule inet founder c tcp dport 7355 drop");
+        lab.nodes().forEach(lab::start);
+        var founder =
+                await().atMost(Cluster.PATIENCE)
+                        .until(FounderLossTest::founder, Optional::isPresent)
+                        .orElseThrow();
+
+        lab.crashForGood(founder);
+        onAllNodes("delete table inet founder");
+
+        for (var node : lab.nodes()) {
+            if (!node.equals(founder)) {
+                lab.awaitReady(node, Cluster.PATIENCE);
+            }
+        }
+        lab.vm(TestVm.of("web"));
+        new Cluster(lab).assertOneCopy("web");
+    }
+
+    private static Optional<String> founder() {
+        return LAB.lab().nodes().stream()
+                .filter(node ->
+                        LAB.lab().lastLogLines(node, 10_000).stream()
+                                .anyMatch(line ->
+                                        line.contains("member of the cluster, generation 2")))
+                .findFirst();
+    }
+
+    private static void onAllNodes(String rules) throws IOException {
+        for (var node : LAB.lab().nodes()) {
+            Script.run("ip", "netns", "exec", LAB.lab().namespace(node), "nft", rules);
+        }
+    }
+}
