@@ -15,6 +15,7 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
 
 /**
  * A cluster of the last release gets this build, node by node, while its VMs run. Until all have
@@ -52,7 +53,7 @@ class RollingUpdateTest {
     private final Cluster cluster = new Cluster(LAB.lab());
 
     @Test
-    void bothBuildsWorkSideBySideUntilAllNodesAreUpdated() throws IOException {
+    void bothBuildsWorkSideBySideUntilAllNodesAreUpdated(@TempDir Path backups) throws IOException {
         cluster.finishUpdate(); // to the newest version of the last release
         var web = cluster.createWithALine("web");
         var first = cluster.server("web");
@@ -79,6 +80,8 @@ class RollingUpdateTest {
         await().atMost(Cluster.PATIENCE)
                 .ignoreExceptions()
                 .until(() -> cluster.vm("late").path("protection").asText().equals("PROTECTED"));
+
+        backUpWithoutPruning(first, backups);
 
         // The old build takes over from the new one, and the new one from the old.
         failOver("web", web);
@@ -108,6 +111,26 @@ class RollingUpdateTest {
         await().atMost(Cluster.PATIENCE).until(() -> web.lines() == 1);
 
         refusesTheOldBuild(second);
+    }
+
+    /** A 0.2.0 server would remove backups by name, so an updated node asks it to keep all. */
+    private void backUpWithoutPruning(String updatedNode, Path backups) throws IOException {
+        var foreign = Files.createDirectory(backups.resolve("late-20200101-000000"));
+        Files.writeString(foreign.resolve("vm.json"), "{}");
+
+        var output =
+                Script.run(
+                        "../../belay",
+                        "vm",
+                        "backup",
+                        "late",
+                        "--keep=1",
+                        "--to=" + backups,
+                        "--api=" + LAB.lab().api(updatedNode));
+
+        assertThat(output).contains("until all nodes are updated");
+        assertThat(foreign).isNotEmptyDirectory();
+        assertThat(backups.toFile().list()).hasSize(2);
     }
 
     private static void update(String node) throws IOException {

@@ -251,7 +251,7 @@ public interface Admin {
     BackupPlans backupPlans();
 
     /** Returns what a node last reported about itself. */
-    NodeReport report(ServerName node);
+    Optional<NodeReport> report(ServerName node);
 
     /** Returns the tokens that expire soon or have expired. */
     List<Concern> expiringTokens();
@@ -325,4 +325,7 @@ public interface Admin {
     JournalFeed feed();
 
     Readiness readiness();
+
+    /** Returns the ID in this cluster's backups; empty before its first VM. */
+    Optional<String> clusterId();
 }

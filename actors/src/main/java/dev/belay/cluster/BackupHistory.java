@@ -87,4 +87,9 @@ public final class BackupHistory {
     private static String uuid(String text) {
         return UUID.nameUUIDFromBytes(text.getBytes(StandardCharsets.UTF_8)).toString();
     }
+
+    /** Returns the ID in this cluster's backups; empty before its first VM. */
+    public synchronized Optional<String> clusterId() {
+        return Optional.of(clusterId).filter(id -> !id.isEmpty());
+    }
 }

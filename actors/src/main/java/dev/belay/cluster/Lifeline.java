@@ -142,7 +142,7 @@ public final class Lifeline implements AutoCloseable {
     private volatile LongConsumer removed = _ -> {};
     private volatile boolean openToAll;
     private volatile boolean leaving;
-    private volatile Supplier<NodeReport> report = () -> NodeReport.EMPTY;
+    private volatile Supplier<String> report = () -> NodeReport.ASK + " UNKNOWN";
     private volatile IntConsumer rise = _ -> {};
     private volatile @Nullable QemuBuilds qemus;
 
@@ -213,7 +213,7 @@ public final class Lifeline implements AutoCloseable {
     }
 
     public void reportIs(Supplier<NodeReport> own) {
-        report = own;
+        report = () -> own.get().line();
     }
 
     public int port() {
@@ -282,7 +282,7 @@ public final class Lifeline implements AutoCloseable {
             return openToAll ? OPEN : GUARDED;
         }
         if (line.equals(NodeReport.ASK)) {
-            return report.get().line();
+            return report.get();
         }
         if (line.equals(ASK_LEAVING)) {
             return leaving ? LEAVING : ASK_LEAVING + " NO";

@@ -5,6 +5,7 @@ import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
@@ -17,7 +18,6 @@ import java.util.stream.Stream;
  * @param hasUndeliveredAlerts whether another node has to repeat alerts if this one dies
  */
 public record NodeReport(String console, boolean hasUndeliveredAlerts, List<Concern> problems) {
-    public static final NodeReport EMPTY = new NodeReport("", false, List.of());
 
     static final String ASK = Lifeline.VERSION + " report";
     static final int MAX_LENGTH = 64 * 1024;
@@ -44,10 +44,9 @@ public record NodeReport(String console, boolean hasUndeliveredAlerts, List<Conc
     }
 
     /**
-     * Reads what {@link #line} wrote. Anything else, such as a 0.2.0 node's refusal, is an empty
-     * report.
+     * Reads what {@link #line} wrote. Anything else, such as a 0.2.0 node's refusal, is no report.
      */
-    static NodeReport of(String line) {
+    static Optional<NodeReport> of(String line) {
         try {
             var fields =
                     Stream.of(line.split(" ", -1))
@@ -55,7 +54,7 @@ public record NodeReport(String console, boolean hasUndeliveredAlerts, List<Conc
                             .map(field -> URLDecoder.decode(field, StandardCharsets.UTF_8))
                             .toList();
             if (!line.startsWith(ASK + " ") || fields.size() % FIELDS != 2) {
-                return EMPTY;
+                return Optional.empty();
             }
             var problems =
                     fields.stream()
@@ -70,9 +69,10 @@ public record NodeReport(String console, boolean hasUndeliveredAlerts, List<Conc
                                             one.get(3),
                                             one.get(4)))
                             .toList();
-            return new NodeReport(fields.get(0), Boolean.parseBoolean(fields.get(1)), problems);
+            return Optional.of(
+                    new NodeReport(fields.get(0), Boolean.parseBoolean(fields.get(1)), problems));
         } catch (IllegalArgumentException _) {
-            return EMPTY;
+            return Optional.empty();
         }
     }
 }

@@ -31,23 +31,22 @@ public final class NodeReports {
         AskingOthers.start("node-reports", directory, this::ask);
     }
 
-    public NodeReport of(ServerName node) {
+    /** Returns nothing if the node has not reported lately: its problems are then unknown. */
+    public Optional<NodeReport> of(ServerName node) {
         return node.equals(directory.self())
-                ? own.get()
+                ? Optional.of(own.get())
                 : Optional.ofNullable(others.get(node))
-                        .map(Received::report)
-                        .orElse(NodeReport.EMPTY);
+                        .filter(last -> System.nanoTime() - last.at() < KEPT.toNanos())
+                        .map(Received::report);
     }
 
     private void ask(NodeDirectory.Node other) {
         try {
-            others.put(
-                    other.name(),
-                    new Received(
-                            NodeReport.of(AskingOthers.answer(other, port, NodeReport.ASK)),
-                            System.nanoTime()));
+            NodeReport.of(AskingOthers.answer(other, port, NodeReport.ASK))
+                    .ifPresent(report ->
+                            others.put(other.name(), new Received(report, System.nanoTime())));
         } catch (IOException _) {
-            others.values().removeIf(old -> System.nanoTime() - old.at() > KEPT.toNanos());
+            // Its last report expires by itself.
         }
     }
 }

@@ -2,6 +2,7 @@ package dev.belay.replica;
 
 import java.io.IOException;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -12,10 +13,14 @@ public final class DurableFile {
     private DurableFile() {}
 
     public static void write(Path path, String text) throws IOException {
+        write(path, text.getBytes(StandardCharsets.UTF_8));
+    }
+
+    public static void write(Path path, byte[] content) throws IOException {
         var folder = path.toAbsolutePath().resolveSibling("");
         var staged = path.resolveSibling(path.getFileName() + ".new");
         Files.createDirectories(folder);
-        Files.writeString(staged, text);
+        Files.write(staged, content);
         force(staged, StandardOpenOption.WRITE);
         Files.move(
                 staged, path, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);

@@ -27,10 +27,11 @@ class NodeReportTest {
                                             "alerts/a", Concern.Kind.ALERTS, text, text, text)));
             var line = report.line();
             assertThat(line).matches("[ -~]+");
-            assertThat(NodeReport.of(line)).isEqualTo(report);
+            assertThat(NodeReport.of(line)).contains(report);
             assertThatCode(() -> NodeReport.of(line.substring(0, random.nextInt(line.length()))))
                     .doesNotThrowAnyException();
         }
-        assertThat(NodeReport.of("belay/1 refused expected 'look'")).isEqualTo(NodeReport.EMPTY);
+        assertThat(NodeReport.of("belay/1 refused expected 'look'")).isEmpty();
+        assertThat(NodeReport.of("belay/1 report UNKNOWN")).isEmpty();
     }
 }

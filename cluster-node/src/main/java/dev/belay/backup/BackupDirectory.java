@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Optional;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
@@ -29,6 +30,7 @@ public record BackupDirectory(Path path) {
     private static final int QCOW_MAGIC = 0x514649fb;
     private static final int QCOW_SIZE_AT = 24;
     private static final Pattern FILE_NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9.-]{0,99}");
+    private static final Pattern BACKUP_NAME = Pattern.compile("(.+)-\\d{8}-\\d{6}(-\\d+)?");
     private static final ObjectMapper JSON =
             new ObjectMapper()
                     .registerModule(new Jdk8Module())
@@ -54,9 +56,11 @@ public record BackupDirectory(Path path) {
         return name().endsWith(UNFINISHED);
     }
 
-    /** Whether it holds a backup, intact or not. */
+    /** Whether it holds a backup, or is named like one and may have lost its files. */
     public boolean isBackup() {
-        return hasManifest() || Files.exists(path.resolve(SPECIFICATION));
+        return hasManifest()
+                || Files.exists(path.resolve(SPECIFICATION))
+                || BACKUP_NAME.matcher(name()).matches();
     }
 
     boolean hasManifest() {
@@ -75,6 +79,10 @@ public record BackupDirectory(Path path) {
         }
     }
 
+    public Optional<BackupManifest.Origin> origin() {
+        return manifest().flatMap(BackupManifest::origin);
+    }
+
     /** Returns the VM's specification; empty if it is missing or invalid. */
     public Optional<ObjectNode> specification() {
         try {
@@ -86,11 +94,15 @@ public record BackupDirectory(Path path) {
         }
     }
 
-    /** Returns the VM's name; an empty text if no file tells it. */
+    /** Returns the VM's name; an empty text if nothing tells it. */
     public String vm() {
         return manifest()
                 .map(BackupManifest::vm)
                 .or(() -> specification().map(spec -> spec.path("name").asText()))
+                .or(() ->
+                        Optional.of(BACKUP_NAME.matcher(name()))
+                                .filter(Matcher::matches)
+                                .map(named -> named.group(1)))
                 .orElse("");
     }
 
@@ -129,6 +141,12 @@ public record BackupDirectory(Path path) {
                 .flatMap(spec -> savedDisks(spec).stream())
                 .map(BackupDirectory::image)
                 .toList();
+    }
+
+    /** Returns the backup's disk images that an edited specification does not use. */
+    public List<String> imagesNotIn(ObjectNode edited) {
+        var used = savedDisks(edited).stream().map(BackupDirectory::image).toList();
+        return images().stream().filter(image -> !used.contains(image)).toList();
     }
 
     private static List<ObjectNode> savedDisks(ObjectNode spec) {

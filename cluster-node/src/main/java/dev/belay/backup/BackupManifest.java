@@ -51,8 +51,4 @@ public record BackupManifest(
                     && (vmId.equals(earlier.vmId) || predecessors.contains(earlier.vmId));
         }
     }
-
-    public BackupManifest withFiles(Map<String, Checksum> written, long bytes) {
-        return new BackupManifest(format, vm, directory, created, origin, written, bytes);
-    }
 }

@@ -10,6 +10,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -49,7 +50,10 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
                         .collect(Collectors.toSet());
         var predecessors = new TreeSet<String>();
         var origins = new ArrayList<Origin>();
-        for (var backup : BackupDirectory.in(target)) {
+        // It may have been restored from another target.
+        var backups = new LinkedHashSet<>(BackupDirectory.in(target));
+        sources.forEach(source -> backups.add(new BackupDirectory(source)));
+        for (var backup : backups) {
             origin(backup)
                     .ifPresent(origin -> {
                         origins.add(origin);
@@ -68,6 +72,11 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
                         .max()
                         .orElse(0);
         return at(last + 1, predecessors);
+    }
+
+    /** Returns an origin that only says whose backup it is, without reading the target. */
+    Origin unnumbered() {
+        return at(0, Set.of());
     }
 
     private Origin at(long sequence, Set<String> predecessors) {
@@ -168,7 +177,7 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
 
     /** Whether no retention will ever remove the backup. */
     private boolean isOrphan(BackupDirectory backup, Origin newest) {
-        return backup.manifest().flatMap(BackupManifest::origin).isEmpty()
+        return backup.origin().isEmpty()
                 || origin(backup)
                         .filter(old ->
                                 old.series().equals(newest.series()) && !newest.continues(old))

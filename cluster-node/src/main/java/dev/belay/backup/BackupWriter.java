@@ -37,36 +37,47 @@ public final class BackupWriter {
     private final BackupOrder order;
     private final Path path;
     private final BackupDirectory draft;
-    private final BackupManifest manifest;
+    private final String vm;
+    private final Instant created = Instant.now();
     private final Optional<BackupSeries> series;
     private final List<String> removed = new ArrayList<>();
+    private Optional<BackupManifest.Origin> origin;
 
-    /** Creates the unfinished directory. */
+    /** Creates the unfinished directory. Reads no other backup, as the guest may be frozen. */
     public BackupWriter(String vm, BackupOrder order, Optional<BackupContext> history)
             throws IOException {
+        this.vm = vm;
         this.order = order;
         var wanted = Path.of(order.folder());
         series = history.map(known -> new BackupSeries(wanted.resolveSibling(""), vm, known));
-        var origin =
-                series.isPresent()
-                        ? Optional.of(series.get().next())
-                        : Optional.<BackupManifest.Origin>empty();
+
         path = reserve(wanted);
         draft = new BackupDirectory(unfinished(path));
-        manifest =
-                new BackupManifest(
-                        BackupManifest.FORMAT,
-                        vm,
-                        String.valueOf(path.getFileName()),
-                        Instant.now().toString(),
-                        origin,
-                        Map.of(),
-                        0);
+        origin = series.map(BackupSeries::unnumbered);
         try {
-            draft.write(BackupDirectory.MANIFEST, manifest);
+            draft.write(BackupDirectory.MANIFEST, manifest(Map.of(), 0));
         } catch (IOException e) {
             discard();
             throw e;
+        }
+    }
+
+    private BackupManifest manifest(Map<String, Checksum> files, long restoredBytes) {
+        return new BackupManifest(
+                BackupManifest.FORMAT,
+                vm,
+                String.valueOf(path.getFileName()),
+                created.toString(),
+                origin,
+                files,
+                restoredBytes);
+    }
+
+    /** Takes the next place in the series. Call this before copying. */
+    public void assignSequence() throws IOException {
+        if (series.isPresent()) {
+            origin = Optional.of(series.get().next());
+            draft.write(BackupDirectory.MANIFEST, manifest(Map.of(), 0));
         }
     }
 
@@ -132,7 +143,7 @@ public final class BackupWriter {
             DurableFile.force(file);
             sums.put(file.getFileName().toString(), Checksum.of(file, blocks));
         }
-        draft.write(BackupDirectory.MANIFEST, manifest.withFiles(sums, restoredBytes));
+        draft.write(BackupDirectory.MANIFEST, manifest(sums, restoredBytes));
         DurableFile.force(draft.path().resolve(BackupDirectory.MANIFEST));
         DurableFile.force(draft.path());
         Files.move(draft.path(), path, StandardCopyOption.ATOMIC_MOVE);

@@ -12,7 +12,6 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.EnumSet;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 
@@ -41,7 +40,8 @@ record BackupCheck(PrintWriter err) {
     static List<BackupDirectory> in(Path target) {
         try {
             return BackupDirectory.in(target).stream()
-                    .filter(backup -> backup.isBackup() && !backup.isUnfinished())
+                    .filter(backup ->
+                            (backup.isBackup() || isLocked(backup)) && !backup.isUnfinished())
                     .toList();
         } catch (IOException e) {
             throw new CliException(
@@ -50,7 +50,15 @@ record BackupCheck(PrintWriter err) {
         }
     }
 
+    private static boolean isLocked(BackupDirectory backup) {
+        return !Files.isReadable(backup.path()) && !backup.name().equals("lost+found");
+    }
+
     Verification verify(BackupDirectory backup) {
+        if (isLocked(backup)) {
+            return new Verification(
+                    Verification.Integrity.UNVERIFIABLE, List.of("permission denied; use sudo"));
+        }
         var told = new AtomicLong(System.nanoTime());
         return Verification.of(
                 backup,
@@ -65,20 +73,20 @@ record BackupCheck(PrintWriter err) {
 
     /** Names the newest backup of the same VM and cluster that passes verification. */
     String lastGood(BackupDirectory damaged) {
-        var cluster = origin(damaged).map(BackupManifest.Origin::clusterId);
+        var cluster = damaged.origin().map(BackupManifest.Origin::clusterId);
         var vm = damaged.vm();
         var series =
                 in(damaged.path().resolveSibling("")).stream()
                         .filter(other -> !other.equals(damaged) && other.vm().equals(vm))
                         .filter(other ->
                                 cluster.isEmpty()
-                                        || origin(other)
+                                        || other.origin()
                                                 .filter(origin ->
                                                         !origin.clusterId().equals(cluster.get()))
                                                 .isEmpty())
                         .collect(
                                 Collectors.groupingBy(other ->
-                                        origin(other)
+                                        other.origin()
                                                 .map(origin -> origin.vmId() + origin.series())
                                                 .orElse("")));
         // Sequence numbers order a series; only the clock can compare two series.
@@ -87,7 +95,7 @@ record BackupCheck(PrintWriter err) {
                         backup -> backup.manifest().map(BackupManifest::created).orElse(""));
         var newestFirst =
                 Comparator.<BackupDirectory>comparingLong(backup ->
-                                origin(backup).map(BackupManifest.Origin::sequence).orElse(0L))
+                                backup.origin().map(BackupManifest.Origin::sequence).orElse(0L))
                         .thenComparing(BackupDirectory::name)
                         .reversed();
         return series.values().stream()
@@ -106,14 +114,19 @@ record BackupCheck(PrintWriter err) {
                         "No other backup of this VM in that directory is intact. To salvage data, copy the .qcow2 files to another directory and create a VM from them.");
     }
 
-    private static Optional<BackupManifest.Origin> origin(BackupDirectory backup) {
-        return backup.manifest().flatMap(BackupManifest::origin);
+    private static String described(BackupManifest.Origin origin) {
+        return " (%s #%d, cluster %.8s)"
+                .formatted(origin.series(), origin.sequence(), origin.clusterId())
+                .replaceAll("\\p{Cc}", "?");
     }
 
     /** Verifies one backup, or all in a target directory, and returns the worst result. */
     Verification.Integrity report(Path folder, Session session) {
         var named = open(folder);
-        var backups = named.isBackup() ? List.of(named) : in(named.path());
+        var inside = in(named.path());
+        // A stray copy of vm.json does not make a target one backup.
+        boolean isSingle = named.manifest().isPresent() || (named.isBackup() && inside.isEmpty());
+        var backups = isSingle ? List.of(named) : inside;
         if (backups.isEmpty()) {
             throw new CliException(
                     "There is no backup in %s.".formatted(named.path()),
@@ -134,9 +147,17 @@ record BackupCheck(PrintWriter err) {
                                 backup.path()
                                         + ": "
                                         + switch (found.result()) {
-                                            case INTACT -> "intact, all checksums match";
+                                            case INTACT ->
+                                                    "intact, all checksums match"
+                                                            + backup.origin()
+                                                                    .map(BackupCheck::described)
+                                                                    .orElse("");
                                             case UNVERIFIABLE ->
-                                                    "not verified: all files are there, but it has no checksums (made by Belay 0.2.0, or backup.json was removed)";
+                                                    "not verified: "
+                                                            + found.problems().stream()
+                                                                    .findFirst()
+                                                                    .orElse(
+                                                                            "all files are there, but it has no checksums (made by Belay 0.2.0, or backup.json was removed)");
                                             case DAMAGED ->
                                                     "damaged: "
                                                             + String.join("; ", found.problems());
@@ -147,8 +168,11 @@ record BackupCheck(PrintWriter err) {
         if (session.json()) {
             session.out().println(json);
         }
-        if (named.isBackup() && results.contains(Verification.Integrity.DAMAGED)) {
-            err.println(lastGood(named));
+        if (results.contains(Verification.Integrity.DAMAGED)) {
+            err.println("Remove or rename damaged backups, so that --keep does not count them.");
+            if (isSingle) {
+                err.println(lastGood(named));
+            }
         }
         return Collections.max(results);
     }

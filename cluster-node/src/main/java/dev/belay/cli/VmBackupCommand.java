@@ -27,7 +27,7 @@ import picocli.CommandLine.Spec;
         description = {
             "Back up the mirrored disks of a running or stopped VM, now or every day; or verify backups",
             "A running VM keeps running. Ctrl-C cancels the backup and leaves nothing behind.",
-            "'verify' compares one backup, or all in a directory, with their checksums, and needs no cluster. Exit code 0: intact; 1: damaged; 3: no checksums."
+            "'verify' compares one backup, or all in a directory, with their checksums, and needs no cluster. Exit code 0: intact; 1: damaged; 3: not verified (no checksums, or no permission)."
         },
         mixinStandardHelpOptions = true)
 final class VmBackupCommand implements Callable<Integer> {

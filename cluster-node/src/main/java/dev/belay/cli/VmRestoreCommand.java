@@ -3,6 +3,7 @@ package dev.belay.cli;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
+import dev.belay.backup.BackupManifest;
 import dev.belay.cli.ApiClient.Answer;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -92,6 +93,9 @@ final class VmRestoreCommand implements Callable<Integer> {
         if (existing.isPresent() && !replace) {
             throw nameTaken(name);
         }
+        if (existing.isPresent()) {
+            refuseForeign(session, backup, name);
+        }
         verify(session, backup);
         var spec = specification(session, backup);
         var path = "/vms?start=" + !noStart;
@@ -111,6 +115,23 @@ final class VmRestoreCommand implements Callable<Integer> {
         }
         VmCommand.tell(
                 session, noStart ? answer : waiting.until(VmCommand.RUNS, session, name, answer));
+    }
+
+    /** On a share of several clusters, the backups of different VMs have similar names. */
+    private static void refuseForeign(Session session, BackupDirectory backup, String name)
+            throws InterruptedException {
+        var own =
+                session.client()
+                        .find("/cluster/version")
+                        .map(answer -> answer.body().path("clusterId").textValue());
+        var origin = backup.origin().map(BackupManifest.Origin::clusterId);
+        if (own.isPresent() && origin.isPresent() && !own.equals(origin)) {
+            throw new CliException(
+                    "Another cluster (%s) made this backup, so it may be of a different VM. This cluster is %s. Nothing was changed."
+                            .formatted(origin.get(), own.get()),
+                    "If it is the right backup, restore it with --as <name>, or first run: belay vm delete %s --force"
+                            .formatted(name));
+        }
     }
 
     private static void verify(Session session, BackupDirectory backup) {
@@ -221,6 +242,13 @@ final class VmRestoreCommand implements Callable<Integer> {
                 backup.withImages(
                         file.map(VmRestoreCommand::read).or(backup::specification).orElseThrow(),
                         backup.path());
+        var unused = backup.imagesNotIn(spec);
+        if (!unused.isEmpty()) {
+            throw new CliException(
+                    "No mirrored disk in %s uses %s, so that data would not be restored. Nothing was changed."
+                            .formatted(file.orElseThrow(), String.join(", ", unused)),
+                    "Edit a copy of the backup's vm.json, and keep the image of each mirrored disk.");
+        }
         as.filter(name -> !name.equals(spec.path("name").asText()))
                 .ifPresent(name -> {
                     if (spec.path("cloudInit") instanceof ObjectNode cloudInit

@@ -79,7 +79,7 @@ final class BackupResource {
                                                 Code.CONFLICT,
                                                 Carrier.sentence(refused.message())
                                                         + " Nothing was saved.",
-                                                "Then repeat the backup.")))
+                                                "For the requirements, see docs/backup.md.")))
                 .thenApply(news ->
                         HttpResponse.create()
                                 .withEntity(HttpEntities.createChunked(LINES, news.listening())));

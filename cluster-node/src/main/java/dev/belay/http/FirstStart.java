@@ -3,6 +3,8 @@ package dev.belay.http;
 import dev.belay.model.CloudInit;
 import dev.belay.model.CloudNetwork;
 import dev.belay.model.VmSpec;
+import java.net.InetAddress;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -94,6 +96,9 @@ record FirstStart(CloudInit cloudInit, CloudNetwork network) {
                 && address.get().contains(":") != gateway.get().contains(":")) {
             wish.fault("gateway", "expected the same IP version as in address");
         }
+        if (gateway.isPresent() && address.orElse("").startsWith(gateway.get() + "/")) {
+            wish.fault("gateway", "expected the router's address, but got the guest's own");
+        }
         var refresh = wish.flag("refreshNetwork");
         return new CloudNetwork(refresh, config, address, gateway, dns);
     }
@@ -124,10 +129,41 @@ record FirstStart(CloudInit cloudInit, CloudNetwork network) {
                                 .ifPresent(why -> found.add(field + why + "."));
                     }
                 });
+        spec.cloudNetwork()
+                .address()
+                .ifPresent(
+                        cidr -> found.addAll(subnetWarnings(cidr, spec.cloudNetwork().gateway())));
         if (!found.isEmpty()) {
             found.add(
                     "cloud-init runs once. If the VM has started already, also set a new cloudInit.instance when you fix this.");
         }
         return found;
+    }
+
+    /** Finds likely typos in an IPv4 address. Prefixes of 31 and 32 bits have no such rules. */
+    static List<String> subnetWarnings(String cidr, Optional<String> gateway) {
+        var parts = cidr.split("/", -1);
+        int prefix = Integer.parseInt(parts[1]);
+        if (cidr.contains(":") || prefix > 30) {
+            return List.of();
+        }
+        int hostMask = -1 >>> prefix;
+        int address = bits(parts[0]);
+        var found = new ArrayList<String>();
+        if ((address & hostMask) == 0 || (address & hostMask) == hostMask) {
+            found.add(
+                    "cloudInit.address: %s is a network or broadcast address; use a host address."
+                            .formatted(cidr));
+        }
+        gateway.filter(router -> (bits(router) | hostMask) != (address | hostMask))
+                .ifPresent(router ->
+                        found.add(
+                                "cloudInit.gateway: %s is outside %s, so the guest may have no default route."
+                                        .formatted(router, cidr)));
+        return found;
+    }
+
+    private static int bits(String ipv4) {
+        return ByteBuffer.wrap(InetAddress.ofLiteral(ipv4).getAddress()).getInt();
     }
 }

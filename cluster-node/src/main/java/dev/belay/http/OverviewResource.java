@@ -2,6 +2,7 @@ package dev.belay.http;
 
 import dev.belay.admin.Admin;
 import dev.belay.admin.Admin.NodeInfo;
+import dev.belay.cluster.NodeReport;
 import dev.belay.decision.overview.Condition;
 import dev.belay.decision.overview.Forecast;
 import dev.belay.decision.overview.Seen;
@@ -144,6 +145,8 @@ final class OverviewResource {
     }
 
     private String url(NodeInfo node) {
-        return node.api().isEmpty() ? admin.report(node.name()).console() : node.api();
+        return node.api().isEmpty()
+                ? admin.report(node.name()).map(NodeReport::console).orElse("")
+                : node.api();
     }
 }

@@ -172,8 +172,8 @@ final class RosterResource {
         if (encryption.wanted() && key.isEmpty()) {
             throw new ProblemException(
                     Code.CONFLICT,
-                    "This cluster's nodes speak encrypted, and this machine cannot, as it has no WireGuard.",
-                    "Install the package wireguard-tools here. If it cannot be had, let all nodes speak readably: 'belay cluster encrypt --off' on one of them.");
+                    "This cluster's traffic is encrypted, but this machine has no WireGuard.",
+                    "Use Linux 5.6 or newer, or install wireguard-go; if wg is missing, install wireguard-tools. Or turn encryption off: run 'belay cluster encrypt --off' on a cluster node.");
         }
         // Whoever has told a key is spoken to encrypted until it says itself that it is open.
         boolean isKnown = encryption.of(wish.name()).isPresent();

@@ -62,7 +62,8 @@ public final class SeenCluster {
         Stream.concat(
                         admin.expiringTokens().stream(),
                         nodes.stream()
-                                .flatMap(node -> admin.report(node.name()).problems().stream()))
+                                .flatMap(node -> admin.report(node.name()).stream())
+                                .flatMap(report -> report.problems().stream()))
                 .forEach(concern -> byId.putIfAbsent(concern.id(), concern));
         return List.copyOf(byId.values());
     }

@@ -24,7 +24,9 @@ final class VersionResource {
         Query.of(request);
         return CompletableFuture.completedFuture(
                 Answers.json(
-                        200, VersionView.of(admin.versions()), Answers.current(admin.isCurrent())));
+                        200,
+                        VersionView.of(admin.versions(), admin.clusterId()),
+                        Answers.current(admin.isCurrent())));
     }
 
     CompletionStage<HttpResponse> finish(HttpRequest request) {
@@ -37,7 +39,8 @@ final class VersionResource {
                                 true),
                         admin.finishUpdate(),
                         VersionResource::refused)
-                .thenApply(versions -> Answers.json(200, VersionView.of(versions)));
+                .thenApply(
+                        versions -> Answers.json(200, VersionView.of(versions, admin.clusterId())));
     }
 
     private static Problem refused(Outcome.Refused<Versions> refused) {

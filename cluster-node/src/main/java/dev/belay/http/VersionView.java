@@ -18,7 +18,8 @@ record VersionView(
         Optional<Integer> next,
         Optional<Instant> since,
         Optional<Instant> due,
-        List<Node> nodes) {
+        List<Node> nodes,
+        Optional<String> clusterId) {
     /**
      * @param release null: the node is away, or its release does not tell
      * @param speaks the cluster versions that it understands; none: it is away
@@ -32,12 +33,13 @@ record VersionView(
         }
     }
 
-    static VersionView of(Versions versions) {
+    static VersionView of(Versions versions, Optional<String> clusterId) {
         return new VersionView(
                 versions.version(),
                 versions.next(),
                 versions.since(),
                 versions.since().map(since -> since.plus(versions.patience())),
-                versions.nodes().stream().map(Node::of).toList());
+                versions.nodes().stream().map(Node::of).toList(),
+                clusterId);
     }
 }

@@ -18,4 +18,9 @@ interface AlertChannel {
 
     /** Returns the ID under which a failure on this node is listed. */
     String problemId(ServerName node);
+
+    /** Whether its first attempt is still to come, so nobody knows if it works. */
+    default boolean isUntried() {
+        return false;
+    }
 }

@@ -2,6 +2,7 @@ package dev.belay.node;
 
 import dev.belay.admin.Admin;
 import dev.belay.admin.Delivery;
+import dev.belay.cluster.NodeReport;
 import dev.belay.decision.overview.Alert;
 import dev.belay.decision.overview.Alerts;
 import dev.belay.decision.overview.Concern;
@@ -9,6 +10,7 @@ import dev.belay.decision.overview.Concern.Kind;
 import dev.belay.decision.overview.Concern.Urgency;
 import dev.belay.decision.overview.Resolution;
 import dev.belay.decision.overview.Seen;
+import dev.belay.decision.overview.SeenNode;
 import dev.belay.decision.overview.Status;
 import dev.belay.http.AlertText;
 import dev.belay.http.SeenCluster;
@@ -132,11 +134,17 @@ final class AlertKeeper {
         var seen = SeenCluster.by(admin);
         var conditions = seen.conditions();
         var concerns = Status.of(seen, conditions).concerns();
+        var reporting =
+                seen.nodes().stream()
+                        .map(SeenNode::name)
+                        .filter(node -> admin.report(node).isPresent())
+                        .collect(Collectors.toSet());
+        var resolution =
+                new Resolution(seen, conditions, admin.backupPlans(), admin.drillPlan(), reporting);
         var step =
                 alerts.look(
                         concerns,
-                        new Resolution(seen, conditions, admin.backupPlans(), admin.drillPlan())
-                                ::of,
+                        old -> resolution.of(old).filter(_ -> !isUntried(old)),
                         clock.instant(),
                         duty(seen));
         alerts = step.next();
@@ -151,12 +159,19 @@ final class AlertKeeper {
                     .forEach(outbox -> outbox.add(alert));
         }
         var open = alerts.tracked();
-        outboxes.forEach(outbox -> outbox.retain(open));
+        outboxes.forEach(
+                outbox -> outbox.retain(open, old -> Alerts.isSuperseded(old, resolution::of)));
         var pending = undelivered();
         delivered.write(
                 alerts.open().stream()
                         .filter(alert -> !pending.contains(alert.concern().id()))
                         .toList());
+    }
+
+    private boolean isUntried(Concern problem) {
+        return channels.stream()
+                .anyMatch(channel ->
+                        channel.isUntried() && channel.problemId(self).equals(problem.id()));
     }
 
     Set<String> undelivered() {
@@ -181,8 +196,8 @@ final class AlertKeeper {
         return Concern.notice(
                 id,
                 Kind.ALERTS,
-                "The alert channel '%s' fails on %s".formatted(failure.way(), self),
-                "Belay keeps retrying. The last attempt: " + AlertText.line(failure.fault()),
+                "Alert delivery by %s is failing on %s".formatted(failure.way(), self),
+                "Belay keeps retrying. Last error: " + AlertText.line(failure.fault()),
                 "Fix the receiver, or belay.alerts in belay.conf. Then, on %s: belay alert test"
                         .formatted(self));
     }
@@ -192,7 +207,8 @@ final class AlertKeeper {
             return Alerts.Duty.SENDS;
         }
         return seen.nodes().stream()
-                        .anyMatch(node -> admin.report(node.name()).hasUndeliveredAlerts())
+                        .flatMap(node -> admin.report(node.name()).stream())
+                        .anyMatch(NodeReport::hasUndeliveredAlerts)
                 ? Alerts.Duty.STANDS_BY
                 : Alerts.Duty.FOLLOWS;
     }

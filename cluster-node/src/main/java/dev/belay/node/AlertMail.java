@@ -233,10 +233,8 @@ final class AlertMail {
     private static String suffix(Alert alert) {
         return switch (alert.occasion()) {
             case OPENED -> "begun";
-            case WORSENED ->
-                    "worse-"
-                            + Integer.toHexString(
-                                    (alert.title() + AlertText.plain(alert)).hashCode());
+            // A relapse may have the same text, and must not be hidden as a duplicate.
+            case WORSENED -> "worse-" + UUID.randomUUID();
             case RESOLVED, CLOSED -> "over";
         };
     }

@@ -2,6 +2,7 @@ package dev.belay.node;
 
 import dev.belay.admin.Delivery;
 import dev.belay.decision.overview.Alert;
+import dev.belay.decision.overview.Concern;
 import dev.belay.model.ServerName;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -11,7 +12,10 @@ import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.Set;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,6 +34,7 @@ final class AlertOutbox implements AlertChannel {
 
     // Guarded by this.
     private final SequencedMap<String, List<Alert>> pending = new LinkedHashMap<>();
+    private Set<Alert> held = Set.of();
     private Optional<Delivery> failure = Optional.empty();
     private int failures;
     private long retryAt;
@@ -47,29 +52,46 @@ final class AlertOutbox implements AlertChannel {
     /** Queues a message. News of a problem replace older ones; its end follows them. */
     synchronized void add(Alert alert) {
         var messages = pending.computeIfAbsent(alert.concern().id(), _ -> new ArrayList<>());
-        messages.removeIf(old -> old.over() || !alert.over());
+        messages.removeIf(old ->
+                old.over()
+                        ? held.contains(old) || old.title().equals(alert.title())
+                        : !alert.over());
         messages.add(alert);
     }
 
     /**
-     * Drops messages that are no longer true: the end of a problem that is back, and a problem
-     * whose end another node has reported.
+     * Stops messages that are no longer true. The end of a problem that is back is held, as it may
+     * be back only briefly. A problem whose end another node has reported is dropped.
      *
      * @param open IDs of the problems that are not over
+     * @param isSuperseded whether a problem is over although its ID is open
      */
-    synchronized void retain(Set<String> open) {
-        pending.forEach(
-                (id, messages) -> messages.removeIf(alert -> alert.over() && open.contains(id)));
-        pending.entrySet()
-                .removeIf(entry ->
-                        entry.getValue().isEmpty()
-                                || !(entry.getValue().getLast().over()
-                                        || open.contains(entry.getKey())));
+    synchronized void retain(Set<String> open, Predicate<Concern> isSuperseded) {
+        held =
+                pending.values().stream()
+                        .flatMap(List::stream)
+                        .filter(alert ->
+                                alert.over()
+                                        && open.contains(alert.concern().id())
+                                        && !isSuperseded.test(alert.concern()))
+                        .collect(Collectors.toSet());
+        pending.forEach((id, messages) -> {
+            if (!open.contains(id) && !messages.getLast().over()) {
+                messages.removeLast();
+            }
+        });
+        pending.values().removeIf(List::isEmpty);
+    }
+
+    private Stream<Alert> due() {
+        return pending.values().stream()
+                .flatMap(List::stream)
+                .filter(alert -> !held.contains(alert));
     }
 
     /** Returns the IDs of problems with undelivered messages. */
     synchronized Set<String> pending() {
-        return Set.copyOf(pending.keySet());
+        return due().map(alert -> alert.concern().id()).collect(Collectors.toSet());
     }
 
     @Override
@@ -83,9 +105,7 @@ final class AlertOutbox implements AlertChannel {
         if (failure.isPresent() && nanos.getAsLong() - retryAt < 0) {
             return Optional.empty();
         }
-        return pending.isEmpty()
-                ? failure.map(_ -> probe.get())
-                : Optional.of(pending.firstEntry().getValue().getFirst());
+        return due().findFirst().or(() -> failure.map(_ -> probe.get()));
     }
 
     private synchronized void record(Alert alert, Delivery delivery) {

@@ -12,6 +12,7 @@ import dev.belay.model.BackupOptions;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
+import dev.belay.qemu.host.StepNews;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.replica.BackupJob;
 import dev.belay.replica.BackupOrder;
@@ -30,6 +31,7 @@ import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.util.ByteString;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -171,16 +173,23 @@ record BackupStarter(
                                     return admin.request(
                                                     new BackupPlanInput.RecordBackup(vm, backup),
                                                     Optional.empty())
-                                            .handle((_, failure) -> {
-                                                if (failure != null) {
-                                                    LOG.warn(
-                                                            "The journal may lack the backup {}",
-                                                            backup.folder(),
-                                                            failure);
-                                                }
-                                                return line;
-                                            });
+                                            .handle((_, failure) ->
+                                                    failure == null
+                                                            ? line
+                                                            : unrecorded(backup, failure)
+                                                                    .concat(line));
                                 }),
                 steps.toGuest());
+    }
+
+    private static ByteString unrecorded(StoredBackup backup, Throwable failure) {
+        LOG.warn("The journal may lack the backup {}", backup.folder(), failure);
+        return ByteString.fromArray(
+                StepNews.line(
+                        Map.of(
+                                "done",
+                                false,
+                                "warning",
+                                "the backup is complete, but the cluster may not have recorded it, so the next one may not notice a missing mount")));
     }
 }

@@ -129,7 +129,7 @@ final class ClusterAdmin implements Admin {
     private final VmRegister register;
     private final Consoles consoles;
     private volatile Supplier<List<Delivery>> alertTest = List::of;
-    private volatile Function<ServerName, NodeReport> reports = _ -> NodeReport.EMPTY;
+    private volatile Function<ServerName, Optional<NodeReport>> reports = _ -> Optional.empty();
     private volatile Optional<DrillKeeper> drills = Optional.empty();
 
     ClusterAdmin(
@@ -696,13 +696,14 @@ final class ClusterAdmin implements Admin {
     }
 
     /** Whoever sends alerts needs this object first. */
-    void alertsAre(Supplier<List<Delivery>> test, Function<ServerName, NodeReport> known) {
+    void alertsAre(
+            Supplier<List<Delivery>> test, Function<ServerName, Optional<NodeReport>> known) {
         alertTest = test;
         reports = known;
     }
 
     @Override
-    public NodeReport report(ServerName node) {
+    public Optional<NodeReport> report(ServerName node) {
         return reports.apply(node);
     }
 
@@ -949,5 +950,10 @@ final class ClusterAdmin implements Admin {
                                 .map(live -> live.server().incarnation())
                                 .equals(lease.map(LeaseKeeper::held));
         return admitted ? Optional.empty() : Optional.of("not admitted as a server yet");
+    }
+
+    @Override
+    public Optional<String> clusterId() {
+        return model.backupHistory().clusterId();
     }
 }

@@ -24,6 +24,8 @@ final class SignOfLife implements AlertChannel {
     private final Duration interval;
     private volatile Optional<Delivery> failure = Optional.empty();
 
+    private volatile boolean tried;
+
     // Only the channel's thread uses these.
     private long calledAt;
     private Optional<WebCall.Payload> last = Optional.empty();
@@ -72,6 +74,7 @@ final class SignOfLife implements AlertChannel {
                 LOG.warn("cannot call the {} URL, and will retry: {}", name, delivery.fault());
             }
             failure = Optional.of(delivery).filter(_ -> !delivery.fault().isEmpty());
+            tried = true;
             return delivery;
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
@@ -87,5 +90,10 @@ final class SignOfLife implements AlertChannel {
     @Override
     public String problemId(ServerName node) {
         return Resolution.HEARTBEAT + name;
+    }
+
+    @Override
+    public boolean isUntried() {
+        return !tried && leads.getAsBoolean();
     }
 }

@@ -60,6 +60,6 @@ public record WireGuard(Engine engine, String why) {
         return works()
                 ? Optional.empty()
                 : Optional.of(
-                        "Install the package wireguard-tools, and use a kernel with WireGuard (Linux 5.6 or newer) or the package wireguard-go");
+                        "Use a kernel with WireGuard (Linux 5.6 or newer), or install wireguard-go. If the program wg is missing, install wireguard-tools");
     }
 }

@@ -14,7 +14,7 @@ export const needs = (name) => {
 export function view({ overview: { nodes, vms }, me, vm, failovers, name }) {
   const line = vms.find((each) => each.name === name);
   if (!vm || !line) return headline('quiet', '?', `There is no VM named ${name}`, 'It may have been deleted.');
-  const { sign, word, tone } = said(vm.state === 'Stopping' ? { ...line, condition: 'STOPPING' } : line);
+  const { sign, word, tone } = said(line);
   return html`
     ${headline(tone, sign, `${name} is ${word}`, vm.explanation)}
     <p class="actions">${mayOrder(me) ? html`${orders(vm, nodes)} ${change(vm)}` : nothing}

@@ -21,6 +21,7 @@ export const conditions = {
   DOWN: { sign: '✕', word: 'down', tone: 'bad' },
   PERHAPS_DOWN: { sign: '?', word: 'perhaps down', tone: 'bad' },
   STARTING: { sign: '✕', word: 'starting', tone: 'bad' },
+  REBOOTING: { sign: '↻', word: 'rebooting', tone: 'warn' },
   STOPPING: { sign: '◔', word: 'shutting down', tone: 'warn' },
   UNPROTECTED: { sign: '!', word: 'not protected', tone: 'warn' },
   SYNCING: { sign: '◔', word: 'getting a copy', tone: 'warn' },

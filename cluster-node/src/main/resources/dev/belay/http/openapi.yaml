@@ -1641,7 +1641,7 @@ components:
       properties:
         name: {$ref: '#/components/schemas/VmName'}
         level: {type: string, enum: [RESTART, COMPONENT, SYSTEM]}
-        condition: {type: string, enum: ['OFF', STOPPING, DOWN, PERHAPS_DOWN, STARTING, UNPROTECTED, SYNCING, PROTECTED]}
+        condition: {type: string, enum: ['OFF', STOPPING, REBOOTING, DOWN, PERHAPS_DOWN, STARTING, UNPROTECTED, SYNCING, PROTECTED]}
         primary: {type: string, nullable: true, description: 'where it runs, or may run'}
         secondary: {type: string, nullable: true}
         lockstep: {type: boolean, description: whether it runs on both}
@@ -1860,6 +1860,7 @@ components:
         since: {type: string, format: date-time, nullable: true, description: 'when the last node came up that understands the next one; null: not all do, or are up'}
         due: {type: string, format: date-time, nullable: true, description: when the cluster gets the next one by itself}
         nodes: {type: array, items: {$ref: '#/components/schemas/NodeVersions'}}
+        clusterId: {type: string, nullable: true, description: 'the ID in this cluster''s backups; null before its first VM'}
     NodeVersions:
       type: object
       required: [name, release, speaks]

@@ -159,4 +159,20 @@ class BackupSeriesTest {
         }
         assertThat(backups.names()).containsExactly("running", "sun");
     }
+
+    @Test
+    void aRestoredVmContinuesItsSeriesInEveryTarget(@TempDir Path offsite) throws IOException {
+        backups.save("old", OURS, 0);
+        new TestBackups(offsite).save("copy", OURS, 0);
+        var restored =
+                new BackupContext(
+                        "a",
+                        "web2",
+                        OURS.options(),
+                        List.of(offsite + "/copy/root.qcow2"),
+                        List.of(),
+                        List.of());
+
+        assertThat(backups.save("new", restored, 1).removed()).containsExactly("old");
+    }
 }

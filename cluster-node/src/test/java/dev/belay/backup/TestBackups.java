@@ -30,6 +30,7 @@ public record TestBackups(Path target) {
                         new BackupOrder(
                                 target.resolve(name).toString(), spec, keep, Set.of(needed)),
                         Optional.of(history));
+        writer.assignSequence();
         Files.write(
                 writer.image("root"),
                 ByteBuffer.allocate(512).putInt(0x514649fb).putLong(24, 64 << 20).array());

@@ -227,6 +227,40 @@ class CliTest {
     }
 
     @Test
+    void verifyReportsABackupThatLostAllItsFiles() throws IOException {
+        new TestBackups(folder).save("good", TestBackups.history("a", "1", "daily"), 0);
+        Files.createDirectory(folder.resolve("notes"));
+        Files.copy(folder.resolve("good/vm.json"), folder.resolve("vm.json"));
+        assertThat(belay("vm backup verify " + folder)).isZero();
+
+        Files.createDirectory(folder.resolve("web-20261223-031500"));
+        assertThat(belay("vm backup verify " + folder)).isEqualTo(1);
+        assertThat(out()).contains("web-20261223-031500: damaged");
+        assertThat(belay("vm restore %s/web-20261223-031500".formatted(folder))).isEqualTo(1);
+        assertThat(err()).contains(folder + "/good");
+    }
+
+    @Test
+    void aVmIsNotReplacedByAnotherClustersDataOrAnEmptyDisk() throws IOException {
+        var backups = new TestBackups(folder);
+        backups.save("ours", TestBackups.history("a", "1", "daily"), 0);
+        backups.save("foreign", TestBackups.history("b", "2", "daily"), 0);
+        var edited =
+                Files.writeString(
+                        folder.resolve("edited.json"),
+"""
+{"name": "web", "memoryMiB": 64, "disks": [{"name": "root", "kind": "MIRRORED", "sizeMiB": 64}]}
+""");
+        belay("vm create -f " + spec);
+
+        assertThat(belay("vm restore --replace %s/foreign".formatted(folder))).isEqualTo(1);
+        assertThat(err()).contains("Another cluster", "vm delete web");
+        assertThat(belay("vm restore --replace %s/ours -f %s".formatted(folder, edited)))
+                .isEqualTo(1);
+        assertThat(err()).contains("root.qcow2", "Nothing was changed");
+    }
+
+    @Test
     void aBackupThatCannotBeRestoredHereReplacesNothing() throws IOException {
         Files.writeString(
                 folder.resolve("vm.json"),

@@ -930,12 +930,17 @@ public final class FakeAdmin implements Admin {
     public final Map<ServerName, NodeReport> reports = new ConcurrentHashMap<>();
 
     @Override
-    public NodeReport report(ServerName node) {
-        return reports.getOrDefault(node, NodeReport.EMPTY);
+    public Optional<NodeReport> report(ServerName node) {
+        return Optional.ofNullable(reports.get(node));
     }
 
     @Override
     public List<Concern> expiringTokens() {
         return List.of();
+    }
+
+    @Override
+    public Optional<String> clusterId() {
+        return Optional.of("a");
     }
 }

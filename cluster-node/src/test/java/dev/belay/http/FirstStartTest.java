@@ -8,6 +8,7 @@ import dev.belay.model.Level;
 import dev.belay.model.VmName;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -168,6 +169,20 @@ class FirstStartTest {
                                                             .formatted(dhcp))))
                             .spec();
             assertThat(VmLevels.unreachable(spec.at(Level.SYSTEM)).isEmpty()).isEqualTo(dhcp);
+        }
+    }
+
+    @Test
+    void typosInAStaticAddressAreFlagged() {
+        var gateway = Optional.of("192.0.2.1");
+        for (var good : List.of("192.0.2.7/24", "192.0.2.255/23", "198.51.100.7/32")) {
+            assertThat(FirstStart.subnetWarnings(good, gateway)).as(good).isEmpty();
+        }
+        for (var bad : List.of("192.0.2.0/24", "192.0.2.255/24", "192.0.2.130/25")) {
+            assertThat(FirstStart.subnetWarnings(bad, gateway))
+                    .singleElement()
+                    .asString()
+                    .contains(bad);
         }
     }
 }

@@ -46,7 +46,7 @@ class AlertOutboxTest {
         minutes(7 * 24 * 60);
         assertThat(outbox.failure()).contains(Delivery.failed("mail", "421 busy"));
         outbox.add(alert(Occasion.RESOLVED, "a"));
-        outbox.retain(Set.of());
+        outbox.retain(Set.of(), _ -> false);
         accepts = _ -> true;
         minutes(1);
         assertThat(sent).containsExactly("a", "Resolved: a");
@@ -58,7 +58,7 @@ class AlertOutboxTest {
         List.of("refused", "ended-elsewhere", "b")
                 .forEach(id -> outbox.add(alert(Occasion.OPENED, id)));
         outbox.add(alert(Occasion.RESOLVED, "back"));
-        outbox.retain(Set.of("refused", "b", "back"));
+        outbox.retain(Set.of("refused", "b", "back"), _ -> false);
         accepts = alert -> !alert.title().equals("refused");
         minutes(5);
         assertThat(sent).containsExactly("b");
@@ -72,5 +72,32 @@ class AlertOutboxTest {
         accepts = _ -> true;
         minutes(5);
         assertThat(sent).containsExactly("probe");
+    }
+
+    @Test
+    void aResolutionWaitsOutABriefRelapseAndIsDroppedByALastingOne() {
+        accepts = _ -> true;
+        outbox.add(alert(Occasion.RESOLVED, "brief"));
+        outbox.add(alert(Occasion.RESOLVED, "lasting"));
+        outbox.retain(Set.of("brief", "lasting"), _ -> false);
+        minutes(1);
+        assertThat(sent).isEmpty();
+
+        outbox.add(alert(Occasion.OPENED, "lasting"));
+        outbox.retain(Set.of("lasting"), _ -> false);
+        minutes(1);
+        outbox.retain(Set.of(), _ -> false);
+        minutes(1);
+        assertThat(sent).containsExactly("Resolved: brief", "lasting");
+    }
+
+    @Test
+    void aResolutionSurvivesAnotherProblemWithTheSameId() {
+        outbox.add(alert(Occasion.RESOLVED, "web"));
+        outbox.retain(Set.of("web"), _ -> true);
+        outbox.add(alert(Occasion.OPENED, "web"));
+        accepts = _ -> true;
+        minutes(1);
+        assertThat(sent).containsExactly("Resolved: web", "web");
     }
 }

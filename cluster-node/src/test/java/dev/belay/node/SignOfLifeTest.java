@@ -40,7 +40,9 @@ class SignOfLifeTest {
             sign.work();
             assertThat(calls).as("by a node that does not lead").hasValue(0);
             leads.set(true);
+            assertThat(sign.isUntried()).isTrue();
             sign.work();
+            assertThat(sign.isUntried()).isFalse();
             assertThat(sign.failure().orElseThrow().fault()).contains("500");
             sign.work();
             assertThat(sign.failure()).isEmpty();

@@ -507,11 +507,14 @@ class RealQemuTest {
     @Test
     void cleanLeavesNothing() throws Exception {
         startGuest("web", EMPTY_DISK);
+        var overlays = DiskFiles.overlays(lab.settings.disksDir());
+        Files.createFile(overlays.resolve("gone-root.e7.qcow2"));
+        var foreign = Files.createFile(overlays.resolve("rescued.qcow2"));
         get(hypervisor().replicas().clean());
         assertThat(Remains.under(lab.settings.runDir())).isEmpty();
         assertThat(ReplicaFiles.all(lab.settings.runDir())).isEmpty();
         assertThat(Taps.named(TapNames.of(lab.settings).prefix())).isEmpty();
-        assertThat(Files.list(DiskFiles.overlays(lab.settings.disksDir()))).isEmpty();
+        assertThat(Files.list(overlays)).containsExactly(foreign);
         var tables = Tool.run(SOON, List.of("nft", "list", "tables"));
         assertThat(tables.output()).doesNotContain(TapNames.of(lab.settings).table());
     }

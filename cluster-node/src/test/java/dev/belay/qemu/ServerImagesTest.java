@@ -17,6 +17,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -175,5 +177,23 @@ class ServerImagesTest {
         assertThat(folder.resolve("before-this-cluster").resolve(IMAGE.reference()))
                 .hasContent("old");
         assertThat(folder.toFile().list()).containsExactly("before-this-cluster");
+    }
+
+    @Test
+    void cleanupKeepsForeignFilesAndSetsATruncatedImageAside() throws IOException {
+        var folder = Files.createDirectories(settings.disksDir().resolve("images"));
+        for (var name :
+                List.of(
+                        IMAGE.reference(),
+                        "download.iso.unfinished",
+                        UUID.randomUUID() + ".unfinished")) {
+            Files.writeString(folder.resolve(name), "short");
+        }
+
+        assertThat(roomy().keep(List.of(IMAGE), Set::of)).containsExactly(IMAGE);
+
+        assertThat(folder.toFile().list())
+                .containsExactlyInAnyOrder(
+                        "download.iso.unfinished", IMAGE.reference() + ".damaged");
     }
 }

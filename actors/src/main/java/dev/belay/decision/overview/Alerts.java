@@ -119,10 +119,8 @@ public record Alerts(Map<String, Known> known) {
         var messages = new ArrayList<Alert>();
         for (var concern : concerns) {
             var reported = Optional.ofNullable(known.get(concern.id())).flatMap(Known::reported);
-            // A VM that runs again may still be unprotected: that is another problem with the same
-            // ID.
             boolean isSuperseded =
-                    concern.kind() == Concern.Kind.VM && reported.flatMap(resolution).isPresent();
+                    reported.filter(old -> isSuperseded(old, resolution)).isPresent();
             if ((isWorthIt(concern) || reported.isPresent()) && !isSuperseded) {
                 next.put(concern.id(), present(concern, now, duty, messages));
             }
@@ -136,6 +134,14 @@ public record Alerts(Map<String, Known> known) {
             }
         });
         return new Step(new Alerts(next), messages);
+    }
+
+    /**
+     * Whether a problem is over although its ID is in use: a VM that was down may run unprotected.
+     */
+    public static boolean isSuperseded(
+            Concern old, Function<Concern, Optional<Occasion>> resolution) {
+        return old.kind() == Concern.Kind.VM && resolution.apply(old).isPresent();
     }
 
     private static boolean isWorthIt(Concern concern) {

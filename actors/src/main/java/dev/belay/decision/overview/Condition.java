@@ -23,6 +23,8 @@ public enum Condition {
     OFF,
     /** Nobody wants it to run, but its guest is not off yet. */
     STOPPING,
+    /** Its guest is shutting down, and will start again. */
+    REBOOTING,
     DOWN,
     /** Nobody knows whether it runs: what ran it does not answer. */
     PERHAPS_DOWN,
@@ -42,6 +44,7 @@ public enum Condition {
         }
         return switch (state) {
             case Placing _, Starting _ -> STARTING;
+            case Stopping s when !s.kill() -> REBOOTING;
             case Stopped _, Waiting _, Stopping _, FailingOver _, BackingOff _ -> DOWN;
             // One half is enough to go on.
             case Lockstep s -> OutOfReach.isSo(s, view) ? PERHAPS_DOWN : covered(s, view);

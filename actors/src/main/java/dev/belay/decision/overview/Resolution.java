@@ -3,17 +3,25 @@ package dev.belay.decision.overview;
 import dev.belay.decision.cluster.BackupPlans;
 import dev.belay.decision.cluster.DrillPlan;
 import dev.belay.decision.overview.Alert.Occasion;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
  * Decides whether a problem that has left the list is really over. It may only be hidden by a worse
  * one.
+ *
+ * @param reporting the nodes whose own problems are known
  */
 public record Resolution(
-        Seen seen, Map<VmName, Condition> conditions, BackupPlans backups, DrillPlan drills) {
+        Seen seen,
+        Map<VmName, Condition> conditions,
+        BackupPlans backups,
+        DrillPlan drills,
+        Set<ServerName> reporting) {
     /** Begins the ID of a failing heartbeat, which belongs to whichever node leads. */
     public static final String HEARTBEAT = "heartbeat/";
 
@@ -36,10 +44,16 @@ public record Resolution(
                             .orElse(CLOSED);
             case DRILL -> drills.monthly().isEmpty() ? CLOSED : ofNode(subject);
             case NETWORK -> seen.nodes().stream().allMatch(Resolution::answers) ? RESOLVED : OPEN;
-            case ACCESS -> concern.id().startsWith(Expiry.CERTIFICATE) ? ofNode(subject) : RESOLVED;
+            case ACCESS ->
+                    concern.id().startsWith(Expiry.CERTIFICATE) ? ofReport(subject) : RESOLVED;
             case SERVER, WITNESS, COMPONENT, CLOCK, FENCE_AGENT -> ofNode(subject);
-            case ALERTS -> concern.id().startsWith(HEARTBEAT) ? RESOLVED : ofNode(subject);
+            case ALERTS -> concern.id().startsWith(HEARTBEAT) ? RESOLVED : ofReport(subject);
         };
+    }
+
+    private Optional<Occasion> ofReport(String name) {
+        return ofNode(name)
+                .filter(end -> end == Occasion.CLOSED || reporting.contains(new ServerName(name)));
     }
 
     private Optional<Occasion> ofNode(String name) {

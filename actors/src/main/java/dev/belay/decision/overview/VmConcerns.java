@@ -79,6 +79,7 @@ final class VmConcerns {
         return switch (condition) {
             case OFF -> "off";
             case STOPPING -> "shutting down";
+            case REBOOTING -> "rebooting";
             case DOWN -> "down";
             case PERHAPS_DOWN -> "perhaps down";
             case STARTING -> "starting";

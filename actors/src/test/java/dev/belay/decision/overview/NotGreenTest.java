@@ -57,4 +57,16 @@ class NotGreenTest {
                                         PAIR.secondary()))
                         .seen());
     }
+
+    @Test
+    void aRebootIsNamedAndNotGreen() {
+        var status =
+                Status.of(
+                        new Sights()
+                                .with(new VmState.Stopping(PAIR.vm(), PAIR.primary(), false, true))
+                                .seen());
+        assertThat(status.sentence()).isEqualTo("web is rebooting");
+        assertThat(status.health()).isNotEqualTo(Health.HEALTHY);
+        assertThat(status.act()).isFalse();
+    }
 }

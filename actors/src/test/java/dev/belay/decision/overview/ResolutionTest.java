@@ -11,19 +11,23 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class ResolutionTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final VmName WEB = new VmName("web");
 
-    private static Optional<Alert.Occasion> outcome(
+    private Set<ServerName> reporting = Set.of(ALPHA);
+
+    private Optional<Alert.Occasion> outcome(
             Sights sights, String id, Concern.Kind kind, BackupPlan... plans) {
         return new Resolution(
                         sights.seen(),
                         sights.seen().conditions(),
                         new BackupPlans(List.of(plans)),
-                        DrillPlan.NEW)
+                        DrillPlan.NEW,
+                        reporting)
                 .of(
                         new Concern(
                                 id,
@@ -75,5 +79,14 @@ class ResolutionTest {
         assertThat(outcome(new Sights(), "backup/web", Concern.Kind.BACKUP))
                 .contains(Alert.Occasion.CLOSED);
         assertThat(outcome(new Sights(), "backup/web", Concern.Kind.BACKUP, changed)).isEmpty();
+    }
+
+    @Test
+    void aMissingReportResolvesNothing() {
+        reporting = Set.of();
+        assertThat(outcome(new Sights(), "alerts/alpha/mail", Concern.Kind.ALERTS)).isEmpty();
+        assertThat(outcome(new Sights(), "certificate/alpha", Concern.Kind.ACCESS)).isEmpty();
+        assertThat(outcome(new Sights(), "certificate/removed", Concern.Kind.ACCESS))
+                .contains(Alert.Occasion.CLOSED);
     }
 }

@@ -105,6 +105,7 @@ public final class Backup implements GuestLine {
 
     private void run(Map<String, String> disks) {
         try {
+            writer.assignSequence();
             writer.removeAbandoned();
             copy(disks);
             source.release();

@@ -9,7 +9,6 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.util.ArrayList;
@@ -61,10 +60,7 @@ final class UefiVariables {
             var before = Files.readAllBytes(file);
             var after = enrolled(before);
             if (!Arrays.equals(before, after)) {
-                var draft = Files.write(LegPaths.unfinished(file), after);
-                DurableFile.force(draft);
-                Files.move(draft, file, StandardCopyOption.ATOMIC_MOVE);
-                DurableFile.force(file.resolveSibling(""));
+                DurableFile.write(file, after);
             }
         } catch (IllegalArgumentException e) {
             throw new HypervisorException(

@@ -70,7 +70,7 @@ public final class VmLevels {
             return Optional.empty();
         }
         return Optional.of(
-                "Clients cannot reach it at %s: level system drops IPv6. Give it an IPv4 address, or lower its level: belay vm protect %s --level component"
+                "Clients cannot reach it at %s: level system drops IPv6. Give it an IPv4 address, or lower its level (belay vm protect %s --level component)."
                         .formatted(spec.address().orElse("its address"), spec.name()));
     }
 
