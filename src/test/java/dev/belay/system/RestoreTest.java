@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.Arrays;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -60,6 +61,7 @@ class RestoreTest {
             assertThat(guest.append("undone")).contains(2L);
 
             aBackupThatDoesNotFitReplacesNothing(backup);
+            anUnreadableBackupWithoutChecksumsReplacesNothing(backup);
             vm("restore --replace --wait " + backup);
             awaitProtected();
             var next = backUp(target, " --keep 1");
@@ -117,5 +119,18 @@ class RestoreTest {
             Script.run(
                     "nsenter -m -t %d %s".formatted(cluster.process(server), command).split(" "));
         }
+    }
+
+    private static void anUnreadableBackupWithoutChecksumsReplacesNothing(Path backup)
+            throws IOException {
+        var old = Files.createDirectory(backup.resolveSibling("old"));
+        Files.copy(backup.resolve("vm.json"), old.resolve("vm.json"));
+        var image = Files.readAllBytes(backup.resolve("data.qcow2"));
+        Arrays.fill(image, image.length - 1500, image.length, (byte) -1);
+        Files.write(old.resolve("data.qcow2"), image);
+        assertThatThrownBy(() -> vm("restore --replace " + old))
+                .hasMessageContaining("cannot be read")
+                .hasMessageNotContaining("Powering off");
+        Script.run("rm", "-r", old.toString());
     }
 }

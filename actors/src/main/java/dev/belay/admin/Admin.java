@@ -279,6 +279,9 @@ public interface Admin {
     /** The last drill of a server that this node has begun since its start, or begins now. */
     Optional<Drill> lastDrill(ServerName server);
 
+    /** Returns the servers whose drill this node began and still watches. */
+    List<ServerName> drillsInProgress();
+
     /**
      * What servers expect of those of these VMs that are being started or copied. Servers that do
      * not answer soon are left out.

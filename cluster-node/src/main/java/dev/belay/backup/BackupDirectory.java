@@ -136,7 +136,7 @@ public record BackupDirectory(Path path) {
     }
 
     /** Returns the names of the disk images that the specification lists. */
-    List<String> images() {
+    public List<String> images() {
         return specification().stream()
                 .flatMap(spec -> savedDisks(spec).stream())
                 .map(BackupDirectory::image)

@@ -109,24 +109,26 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
                 origin(completed).orElseThrow(() -> new IOException(completed.path().toString()));
         var warnings = new ArrayList<String>();
         var older = new ArrayList<Member>();
-        int unproven = 0;
+        var unproven = new ArrayList<String>();
         for (var backup : BackupDirectory.in(target)) {
             if (backup.isUnfinished() || !backup.vm().equals(vm)) {
                 continue;
             }
             var sequence = sequence(backup, newest).filter(number -> number < newest.sequence());
             if (sequence.isEmpty()) {
-                unproven += isOrphan(backup, newest) ? 1 : 0;
+                if (isOrphan(backup, newest)) {
+                    unproven.add(backup.name());
+                }
             } else if (Verification.missing(backup).isEmpty()) {
                 older.add(new Member(backup, sequence.get()));
             } else {
                 warnings.add(backup.name() + " is damaged, and was neither counted nor removed");
             }
         }
-        if (unproven > 0) {
+        if (!unproven.isEmpty()) {
             warnings.add(
-                    "kept %d older backup(s) of an earlier VM or of unknown origin: remove them by hand when you no longer need them"
-                            .formatted(unproven));
+                    "kept %d older backup(s) of an earlier VM or of unknown origin, such as %s: remove them by hand when nobody needs them"
+                            .formatted(unproven.size(), unproven.getFirst()));
         }
         var inUse =
                 needed.stream().map(Path::of).map(BackupSeries::real).collect(Collectors.toSet());

@@ -102,10 +102,14 @@ final class VmRestoreCommand implements Callable<Integer> {
         Answer answer;
         if (existing.isPresent()) {
             create(session, "/vms?dryRun=true", spec);
+            if (backup.manifest().isEmpty()) {
+                TrialRead.of(backup, session.err());
+            }
             answer = new VmReplacement(session, name).with(() -> create(session, path, spec));
         } else {
             answer = create(session, path, spec);
         }
+        session.err().println("Created %s from the backup %s.".formatted(name, backup.path()));
         VmCommand.warn(session, answer.body());
         if (noStart) {
             session.err()
@@ -147,7 +151,8 @@ final class VmRestoreCommand implements Callable<Integer> {
                     throw new CliException(
                             "The backup is damaged: %s. Nothing was changed."
                                     .formatted(String.join("; ", found.problems())),
-                            check.lastGood(backup));
+                            "Remove or rename it, so that --keep does not count it. "
+                                    + check.lastGood(backup));
         }
     }
 
@@ -190,6 +195,11 @@ final class VmRestoreCommand implements Callable<Integer> {
                         "Add the image: belay image add <file> --as %s. Or %s"
                                 .formatted(image, edit));
             }
+        }
+        if (keepMacs && refusal.fields().stream().anyMatch(field -> field.endsWith(".mac"))) {
+            return new CliException(
+                    String.valueOf(refusal.getMessage()),
+                    "Omit --keep-macs, or delete the VM that has the address.");
         }
         if (as.isPresent() && refusal.fields().contains("name")) {
             return new CliException(

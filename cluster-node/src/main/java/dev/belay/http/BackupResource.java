@@ -56,7 +56,7 @@ final class BackupResource {
                                 new ProblemException(
                                         Code.INVALID_PARAMETER,
                                         "Expected parameter 'to' to be the absolute path of a folder on the VM's servers.",
-                                        "Write ?to=/backup, for example."));
+                                        "For example: --to /backup, or ?to=/backup in the API."));
         var options = new BackupOptions(series(query), query.flag("acceptMount", false));
         var vm = VmResource.name(name);
         return vms.apply(vm)

@@ -68,7 +68,7 @@ record FirstStart(CloudInit cloudInit, CloudNetwork network) {
                 wish.text(
                         "address",
                         100,
-                        "an IP address with its prefix length, like 192.0.2.7/24",
+                        "an IP address with its prefix length, like 192.0.2.7/24 (omit it for DHCP)",
                         FirstStart::isCidr);
         var gateway = wish.text("gateway", 100, "an IP address like 192.0.2.1", Addresses::isIp);
         var dns =
@@ -129,14 +129,15 @@ record FirstStart(CloudInit cloudInit, CloudNetwork network) {
                                 .ifPresent(why -> found.add(field + why + "."));
                     }
                 });
-        spec.cloudNetwork()
-                .address()
-                .ifPresent(
-                        cidr -> found.addAll(subnetWarnings(cidr, spec.cloudNetwork().gateway())));
+
         if (!found.isEmpty()) {
             found.add(
                     "cloud-init runs once. If the VM has started already, also set a new cloudInit.instance when you fix this.");
         }
+        spec.cloudNetwork()
+                .address()
+                .ifPresent(
+                        cidr -> found.addAll(subnetWarnings(cidr, spec.cloudNetwork().gateway())));
         return found;
     }
 

@@ -128,7 +128,7 @@ record OldDisks(boolean wanted, Optional<Epoch> of, Optional<VmName> from) {
     }
 
     private static String left(VmSpec spec, Remains remains) {
-        return "An earlier VM '%1$s' left mirrored disks: %2$s, the newest on %3$s. They are kept, and this VM begins with new ones. To go on with the old ones: belay vm delete %1$s --force, then belay vm create -f <file> --with-old-disks=%4$s. All that is kept: belay vm disks."
+        return "An earlier VM '%1$s' left mirrored disks: %2$s, the newest on %3$s. They are kept, but not used. To return to them: belay vm show %1$s --json > <file>, belay vm delete %1$s --force, then belay vm create -f <file> --with-old-disks=%4$s. To list or remove them: belay vm disks."
                 .formatted(
                         spec.name(),
                         remains.disks().stream()

@@ -65,6 +65,9 @@ public final class SeenCluster {
                                 .flatMap(node -> admin.report(node.name()).stream())
                                 .flatMap(report -> report.problems().stream()))
                 .forEach(concern -> byId.putIfAbsent(concern.id(), concern));
+        admin.drillsInProgress().stream()
+                .map(Concern::drillInProgress)
+                .forEach(concern -> byId.put(concern.id(), concern));
         return List.copyOf(byId.values());
     }
 

@@ -75,7 +75,7 @@ record ServerFit(Admin admin) {
                                                 ? "that answer"
                                                 : "in placement.only that answer",
                                         told),
-                        "Remove the obstacle on one server (put the image there, make the bridge), or change the specification.",
+                        "Change the specification, or provide what is missing on a server.",
                         Map.of("servers", servers)));
     }
 

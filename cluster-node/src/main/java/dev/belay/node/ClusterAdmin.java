@@ -956,4 +956,10 @@ final class ClusterAdmin implements Admin {
     public Optional<String> clusterId() {
         return model.backupHistory().clusterId();
     }
+
+    @Override
+    public List<ServerName> drillsInProgress() {
+
+        return drills.map(DrillKeeper::inProgress).orElse(List.of());
+    }
 }

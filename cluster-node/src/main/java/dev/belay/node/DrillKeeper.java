@@ -210,4 +210,11 @@ final class DrillKeeper implements AutoCloseable {
     public void close() {
         looks.close();
     }
+
+    List<ServerName> inProgress() {
+        return last.entrySet().stream()
+                .filter(entry -> !entry.getValue().drill().stage().isOver())
+                .map(Map.Entry::getKey)
+                .toList();
+    }
 }

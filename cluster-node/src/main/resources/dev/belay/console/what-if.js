@@ -20,7 +20,7 @@ export function view({ overview: { status, nodes, vms }, me, forecast, drill, na
     const title = drill?.secondsLeft ? `Drill: ${drill.secondsLeft} s left` : `Drill: waiting for ${name} to return`;
     return html`${tabs}
       ${isDrill ? headline('warn', '!', title, drill.sentence) : headline('bad', '✕', `${name} is not available`, status.sentence)}
-      ${map(nodes, vms)}
+      ${map(nodes, vms, (vm) => said(isDrill && vm.condition === 'PROTECTED' && [vm.primary, vm.secondary].includes(name) ? { ...vm, condition: 'UNPROTECTED' } : vm))}
       ${drill?.stage ? tried(drill) : nothing}`;
   }
   const fates = new Map(forecast.fates.map((fate) => [fate.vm, fate]));

@@ -943,4 +943,9 @@ public final class FakeAdmin implements Admin {
     public Optional<String> clusterId() {
         return Optional.of("a");
     }
+
+    @Override
+    public List<ServerName> drillsInProgress() {
+        return List.of();
+    }
 }

@@ -1,5 +1,6 @@
 package dev.belay.decision.overview;
 
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.time.Instant;
 import java.util.List;
@@ -66,5 +67,19 @@ public record Concern(
 
     public boolean needsSomebody() {
         return urgency != Urgency.NONE;
+    }
+
+    /** Covers the seconds before anybody misses the server. */
+    public static Concern drillInProgress(ServerName server) {
+        return new Concern(
+                "drilling/" + server,
+                Kind.DRILL,
+                Urgency.NONE,
+                Optional.empty(),
+                "A drill of %s is in progress".formatted(server),
+                "It is cut off for a minute, and then rejoins automatically.",
+                "",
+                List.of(),
+                List.of());
     }
 }

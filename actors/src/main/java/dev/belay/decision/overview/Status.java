@@ -43,12 +43,17 @@ public record Status(
                         .filter(vm -> vm.isUp() && vm != Condition.PROTECTED)
                         .count();
         long needing = concerns.stream().filter(Concern::needsSomebody).count();
+        var drill =
+                seen.notices().stream()
+                        .filter(notice -> notice.kind() == Concern.Kind.DRILL)
+                        .findFirst();
         return new Status(
-                health(seen, down, bare + stopping.size(), needing),
+                health(seen, down, bare + stopping.size() + drill.stream().count(), needing),
                 !seen.isCurrent()
                         ? "This node may be cut off, and shows what it last knew"
                         : down.isEmpty()
-                                ? running(wanted, bare, needing, stopping)
+                                ? drill.map(Concern::title)
+                                        .orElseGet(() -> running(wanted, bare, needing, stopping))
                                 : down(down, conditions.values()),
                 scope(seen, wanted + stopping.size()),
                 needing > 0,

@@ -7,6 +7,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.Desired;
 import dev.belay.model.NicSpec;
 import dev.belay.model.ServerName;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -67,6 +68,24 @@ class NotGreenTest {
                                 .seen());
         assertThat(status.sentence()).isEqualTo("web is rebooting");
         assertThat(status.health()).isNotEqualTo(Health.HEALTHY);
+        assertThat(status.act()).isFalse();
+    }
+
+    @Test
+    void aDrillIsNotGreenBeforeItsServerIsMissed() {
+        var seen = new Sights().with(PAIR).seen();
+        var drill = Concern.drillInProgress(PAIR.primary().server());
+        var status =
+                Status.of(
+                        new Seen(
+                                seen.view(),
+                                seen.vms(),
+                                seen.nodes(),
+                                true,
+                                List.of(),
+                                List.of(drill)));
+        assertThat(status.sentence()).contains("drill", "alpha");
+        assertThat(status.health()).isEqualTo(Health.DEGRADED);
         assertThat(status.act()).isFalse();
     }
 }

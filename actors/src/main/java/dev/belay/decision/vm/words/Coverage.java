@@ -115,7 +115,7 @@ final class Coverage {
         boolean tried = refusals.isEmpty() || !Candidates.asked(refusals).isEmpty();
         if (vm.pursuit().failures() > 0 && tried) {
             return refusals.isEmpty()
-                    ? "Its other copy was lost or given up (belay events says how); another one is made after a pause."
+                    ? "It has no second copy at the moment (belay events says why); another one is made after a pause."
                     : "The last try with a second one failed: %s. The next try comes after a pause."
                             .formatted(sentence(refusals));
         }

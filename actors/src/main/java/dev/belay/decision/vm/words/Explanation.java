@@ -124,7 +124,7 @@ public final class Explanation {
         return state instanceof Present s
                 ? VmLevels.unreachable(s.vm().spec())
                         .or(() -> VmLevels.untried(s.vm().spec()))
-                        .map(note -> text + " " + note)
+                        .map(note -> text.endsWith(".") ? text + " " + note : note + " " + text)
                         .orElse(text)
                 : text;
     }
@@ -245,10 +245,11 @@ public final class Explanation {
             case Stopping s ->
                     s.kill()
                             ? "Being killed on server " + s.right().server() + "."
-                            : "Shutting down on server %s; it is killed when that takes longer than %d s, or at once with: belay vm stop %s --kill"
+                            : "Shutting down on server %s; it is killed when that takes longer than %d s, or at once with: belay vm %s %s --kill"
                                     .formatted(
                                             s.right().server(),
                                             s.vm().spec().shutdown().seconds(),
+                                            s.vm().isWanted() ? "reboot" : "stop",
                                             name(s));
             case FailingOver s when !s.vm().isWanted() ->
                     "Server %s is lost. The VM does not start again: it %s as soon as it is proved that nothing of it runs there any more."

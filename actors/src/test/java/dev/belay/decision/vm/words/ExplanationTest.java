@@ -147,7 +147,16 @@ class ExplanationTest {
 
     @Test
     void aStopThatIsOnlyAskedForCanBeHurried() {
-        var hurry = "belay vm stop web --kill";
+        var hurry = "belay vm reboot web --kill";
+        assertThat(
+                        of(
+                                new Stopping(
+                                        wanted().desiring(Desired.STOPPED, false),
+                                        RIGHT,
+                                        false,
+                                        false),
+                                BOTH))
+                .contains("belay vm stop web --kill");
 
         assertThat(of(new Stopping(wanted(), RIGHT, false, false), BOTH)).contains(hurry);
         assertThat(of(new Stopping(wanted(), RIGHT, true, false), BOTH)).doesNotContain(hurry);

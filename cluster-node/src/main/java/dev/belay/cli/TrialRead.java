@@ -1,0 +1,51 @@
+package dev.belay.cli;
+
+import dev.belay.backup.BackupDirectory;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+
+/**
+ * Decompresses a backup's images without storing them. This finds some damage where there are no
+ * checksums.
+ */
+final class TrialRead {
+    private TrialRead() {}
+
+    /** Fails if an image cannot be read; only warns on a machine without qemu-img. */
+    static void of(BackupDirectory backup, PrintWriter err) throws InterruptedException {
+        for (var image : backup.images()) {
+            err.println("Checking that %s is readable …".formatted(image));
+            err.flush();
+            try {
+                if (!isReadable(backup.path().resolve(image))) {
+                    throw new CliException(
+                            "The backup is damaged: %s cannot be read to its end. Nothing was changed."
+                                    .formatted(image),
+                            new BackupCheck(err).lastGood(backup));
+                }
+            } catch (IOException _) {
+                err.println("WARNING: Not checked, because this machine has no qemu-img.");
+            }
+        }
+    }
+
+    private static boolean isReadable(Path image) throws IOException, InterruptedException {
+        // The file is untrusted, so a backing file that it names is not opened.
+        var source = ApiClient.MAPPER.createObjectNode().put("driver", "qcow2").putNull("backing");
+        source.putObject("file").put("driver", "file").put("filename", image.toString());
+        var process =
+                new ProcessBuilder(
+                                System.getenv().getOrDefault("BELAY_QEMU_IMG", "qemu-img"),
+                                "convert",
+                                "-n",
+                                "json:" + source,
+                                "--target-is-zero",
+                                "--target-image-opts",
+                                "driver=null-co,size=1P")
+                        .redirectErrorStream(true)
+                        .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                        .start();
+        return process.waitFor() == 0;
+    }
+}
