@@ -27,6 +27,7 @@ class FirstDayTest {
         try (var machines = new Machines(directory, Map.of())) {
             formACluster(machines);
             var invitation = machines.run("alpha", "belay user add ada --role admin");
+            assertThat(invitation).contains("https://10.98.0.11:7350/");
             createAVm(machines);
             logInForTheFirstTime(invitation);
             backUpAndRestore(machines);

@@ -72,20 +72,22 @@ final class AccountCommands {
                 @Mixin Rights rights) {
             return target.run(session -> {
                 var answer = session.client().post("/users", ArmCommands.json(rights.of(name)));
-                session.print(
-                        answer,
-                        () ->
-                                session.out()
-                                        .println(
-                                                "%s logs in with this, once, within a day:  belay login %s %s%nOr in the console, with 'This is my first time' and the same invitation: %s/"
-                                                        .formatted(
-                                                                name,
-                                                                address(answer.body()),
-                                                                answer.body().path("word").asText(),
-                                                                answer.body()
-                                                                        .path("api")
-                                                                        .asText())));
+                session.print(answer, () -> invite(session, name, answer.body()));
             });
+        }
+
+        /** Scripts read the invitation from stdout, so the hint goes to stderr. */
+        private static void invite(Session session, String name, JsonNode user) {
+            session.out()
+                    .println(
+                            "%s logs in with this, once, within a day:  belay login %s %s"
+                                    .formatted(name, address(user), user.path("word").asText()));
+            session.out().flush();
+            session.err()
+                    .println(
+                            "Or in the console, with 'This is my first time' and the same invitation: %s/"
+                                    .formatted(user.path("api").asText()));
+            session.err().flush();
         }
 
         /** The node's address, as short as it may be typed. */

@@ -31,7 +31,7 @@ import picocli.CommandLine.Spec;
         },
         mixinStandardHelpOptions = true)
 final class VmBackupCommand implements Callable<Integer> {
-    private static final int NO_CHECKSUMS = 3;
+    private static final int NOT_VERIFIED = 3;
 
     @ParentCommand
     @SuppressWarnings("NullAway.Init") // picocli sets it
@@ -115,7 +115,7 @@ final class VmBackupCommand implements Callable<Integer> {
                 code.set(
                         switch (new BackupCheck(session.err()).report(folder, session)) {
                             case INTACT -> 0;
-                            case UNVERIFIABLE -> NO_CHECKSUMS;
+                            case UNVERIFIABLE -> NOT_VERIFIED;
                             case DAMAGED -> Target.FAILED;
                         }));
         return code.get();
@@ -247,9 +247,12 @@ final class VmBackupCommand implements Callable<Integer> {
                                             name,
                                             line.path("folder").asText(),
                                             line.path("server").asText()));
+            session.out().flush();
+            // Scripts take the new backup's name from stdout.
             line.path("removed")
                     .forEach(old ->
-                            session.out().println("Removed the older backup " + old.asText()));
+                            session.err().println("Removed the older backup " + old.asText()));
+            session.err().flush();
         }
         return done;
     }
