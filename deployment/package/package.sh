@@ -88,15 +88,13 @@ make_clock() {
 }
 
 # With wg inside, an offline installation can encrypt.
-add_wg() (
-  lock debian
-  debian_closure "$home/tools/all" "$debian_release" wireguard-tools
-  mv "$home/tools/all/usr/bin/wg" "$home/tools/wg.bin"
-  mv "$home/tools/all/usr/share/doc/wireguard-tools/copyright" "$home/tools/"
-  rm -r "$home/tools/all"
+add_wg() {
+  local wg
+  wg=$("$root/deployment/setup/wg.sh")
+  cp "$wg"/{wg.bin,copyright} "$home/tools/"
   install -m 755 "$root/deployment/package/wg" "$home/tools/"
   "$home/tools/wg" --version
-)
+}
 
 copy_parts() {
   local qemu leash guest
@@ -173,7 +171,7 @@ make_stage() {
   rm -rf "$stage"
   mkdir -p "$home"
   copy_parts
-  quietly "fetching wg" "$log" add_wg
+  quietly "adding wg" "$log" add_wg
   quietly "making a small Java runtime" "$log" make_java
   quietly "compiling the lab's clock" "$log" make_clock
   quietly "writing man page and completion" "$log" add_system_files

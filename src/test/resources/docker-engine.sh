@@ -39,7 +39,7 @@ enter='
   bash -euc "$2"
 '
 
-need_engine
+(need_engine) # in a subshell, so that the script does not inherit its lock
 # An earlier engine was killed, and left its pid file and its containers.
 rm -rf --one-file-system "$1"
 mkdir -p "$1"

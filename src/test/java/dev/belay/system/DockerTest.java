@@ -45,6 +45,7 @@ class DockerTest {
         remove(); // what a killed run has left
         // Beside an engine of its own there is no network to fetch it by.
         Script.run("../../deployment/docker/build.sh", "--system");
+        Script.run("../../deployment/setup/wg.sh");
         Script.run(
                 "resources/docker-engine.sh",
                 MADE.resolve("builder").toString(),

@@ -7,6 +7,7 @@ import java.util.regex.Pattern;
 /** What encrypts on this machine. It takes root to find out. */
 public record WireGuard(Engine engine, String why) {
     private static final String PROBE = "belay-probe";
+    private static final String NO_WG = "the program wg is missing";
 
     /** The answers that prove that WireGuard is unavailable. */
     private static final Pattern ABSENT =
@@ -33,7 +34,7 @@ public record WireGuard(Engine engine, String why) {
         var wg = tools.run("", List.of("wg", "--version"));
         if (!wg.ok()) {
             return ABSENT.matcher(wg.text()).find()
-                    ? new WireGuard(Engine.NONE, "the program wg is missing")
+                    ? new WireGuard(Engine.NONE, NO_WG)
                     : new WireGuard(Engine.UNKNOWN, wg.text().strip());
         }
         var made = tools.run("", List.of("ip", "link", "add", PROBE, "type", "wireguard"));
@@ -57,9 +58,10 @@ public record WireGuard(Engine engine, String why) {
 
     /** What to install; empty: nothing is missing. */
     public Optional<String> remedy() {
-        return works()
-                ? Optional.empty()
-                : Optional.of(
-                        "Use a kernel with WireGuard (Linux 5.6 or newer), or install wireguard-go. If the program wg is missing, install wireguard-tools");
+        return Optional.of(
+                        why.equals(NO_WG)
+                                ? "Install the package wireguard-tools"
+                                : "Use a kernel with WireGuard (Linux 5.6 or newer), or install wireguard-go")
+                .filter(_ -> !works());
     }
 }
