@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.CompletionException;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeEach;
@@ -180,10 +181,10 @@ class RealServerImagesTest {
 
     /** A process that was killed leaves half a file, and somebody may cut off a whole one. */
     @Test
-    void halfAFileIsTakenAwayAndFetchedAnew() throws IOException {
+    void aTruncatedImageIsSetAsideAndFetchedAgain() throws IOException {
         add(convert("raw"));
         var image = cluster.getFirst();
-        Files.write(dir.resolve("data/images/some.unfinished"), new byte[5]);
+        Files.write(dir.resolve("data/images/" + UUID.randomUUID() + ".unfinished"), new byte[5]);
         var admins = Files.write(dir.resolve("data/images/notes.txt"), new byte[5]);
         try (var open = new RandomAccessFile(fileOf(image).toFile(), "rw")) {
             open.setLength(open.length() / 2);
@@ -191,7 +192,9 @@ class RealServerImagesTest {
 
         assertThat(new ServerImages(settings).keep(cluster, Set::of)).containsExactly(image);
 
-        assertThat(names()).containsExactly(admins.getFileName().toString());
+        assertThat(names())
+                .containsExactlyInAnyOrder(
+                        admins.getFileName().toString(), image.reference() + ".damaged");
     }
 
     private String add(Path file) throws IOException {

@@ -141,7 +141,8 @@ class RealLegTest {
 
     /** It may be the only state of the disk that is left. */
     @Test
-    void aLegWhoseImageCannotBeReadStaysAsItWas() throws IOException {
+    void withoutTheImageALegKeepsItsSizeAndStaysUntouchedIfAnotherSizeIsUnknown()
+            throws IOException {
         var image = Files.write(dir.resolve("image.raw"), new byte[8192]);
         var disk = new DiskSpec("a", DiskKind.MIRRORED, Optional.of(image.toString()), "raw", 0);
         var spec = spec(disk);
@@ -153,11 +154,19 @@ class RealLegTest {
         }
         Files.delete(image);
 
-        assertThatThrownBy(() -> legs.makeAnew(spec, EPOCH.next(), Past.RAN, false))
-                .hasMessageContaining("be as large as");
+        var absent = new DiskSpec("b", DiskKind.MIRRORED, disk.path(), "raw", 0);
+        var both = spec.withDisks(List.of(disk, absent));
+        assertThatThrownBy(() -> legs.makeAnew(both, EPOCH.next(), Past.RAN, false))
+                .hasMessageContaining("sizeMiB");
 
         assertThat(read(leg, 0)).isEqualTo(68);
         assertThat(legs.isFilling(VM, EPOCH.next())).isFalse();
+
+        legs.makeAnew(spec, EPOCH.next(), Past.RAN, false);
+
+        assertThat(leg).hasSize(8192);
+        assertThat(read(leg, 0)).isEqualTo(68);
+        assertThat(legs.isFilling(VM, EPOCH.next())).isTrue();
     }
 
     /** Filled at this epoch, and untouched since. */
