@@ -23,7 +23,7 @@ class VersionApiTest {
                         "{\"version\":1,\"next\":2,\"since\":\"2026-11-01T12:00:00Z\",\"due\":\"2026-11-01T12:10:00Z\",\"nodes\":["
                                 + "{\"name\":\"alpha\",\"release\":\"0.3\",\"speaks\":[1,2]},"
                                 + "{\"name\":\"beta\",\"release\":\"0.3\",\"speaks\":[1,2]},"
-                                + "{\"name\":\"witness\",\"release\":null,\"speaks\":[]}]}");
+                                + "{\"name\":\"witness\",\"release\":null,\"speaks\":[]}],\"clusterId\":\"a\"}");
 
         var answer = node.post("/api/v1/cluster/version/finish");
 
