@@ -47,14 +47,14 @@ function draw() {
         <nav aria-label="Pages">
           <a href="#/" aria-current=${page === '' ? 'page' : nothing}>Overview</a>
           <a href="#/what-if/${answers?.overview.nodes[0]?.name ?? ''}" aria-current=${page === 'what-if' ? 'page' : nothing}>What if</a>
-          ${mayOrder(answers?.me) ? html`<a href="#/new" aria-current=${page === 'new' ? 'page' : nothing}>New VM</a>` : nothing}
+          ${mayOrder(answers?.me) ? html`<a href="#/new" aria-current=${page === 'new' ? 'page' : nothing}>Create VM</a>` : nothing}
         </nav>
         ${answers?.me?.end ? html`<button @click=${logout}>Log out ${answers.me.name}</button>` : nothing}
-        <span class="live" role="status">${!isStale ? html`<i></i> ${answers?.overview.node ?? ''}` : html`<b>✕ cut off</b>`}</span>
+        <span class="live" role="status">${!isStale ? html`<i></i> ${answers?.overview.node ?? ''}` : html`<b>✕ disconnected</b>`}</span>
       </header>
       <main class=${isStale && !cluster.problem ? 'stale' : ''}>
         ${old(answers?.overview)}
-        ${cluster.problem ? refused(cluster.problem) : isThere ? pages[page].view({ ...answers, name }) : html`<p class="soft">${answers ? 'Nothing is known of this here.' : 'Asking …'}</p>`}
+        ${cluster.problem ? refused(cluster.problem) : isThere ? pages[page].view({ ...answers, name }) : html`<p class="soft">${answers ? 'No data is available for this page.' : 'Loading…'}</p>`}
       </main>
       ${dialog()}`,
     document.body,
@@ -71,9 +71,9 @@ function old(known) {
   const isCutOff = known?.status.health === 'UNKNOWN';
   if (cluster.isHeard && !isCutOff) return nothing;
   return html`<div class="old" role="alert">
-    ${cluster.isHeard ? nothing : html`<b>This node does not answer.</b>`}
-    ${known ? html`What follows is of ${time(new Date(cluster.at).toISOString())} or older.` : nothing}
-    ${known ? html`Ask another node: ${known.nodes.filter((node) => node.name !== known.node).map((node, i) => html`${i ? ', ' : ''}${link(node)}`)}.` : nothing}
+    ${cluster.isHeard ? nothing : html`<b>This node is not responding.</b>`}
+    ${known ? html`The data below is from ${time(new Date(cluster.at).toISOString())} or earlier.` : nothing}
+    ${known ? html`Try another node: ${known.nodes.filter((node) => node.name !== known.node).map((node, i) => html`${i ? ', ' : ''}${link(node)}`)}.` : nothing}
   </div>`;
 }
 
@@ -84,24 +84,24 @@ function link({ name, api }) {
 
 function refused({ status, detail, hint, accounts, refusal }) {
   if (status !== 401) {
-    return html`${overview.headline('bad', '✕', 'This node refuses to answer', detail)}<p>${hint}</p>`;
+    return html`${overview.headline('bad', '✕', 'Request failed', detail)}<p>${hint}</p>`;
   }
   const wrong = refusal ? html`<p class="refusal" role="alert">${refusal.detail} ${refusal.hint}</p>` : nothing;
   return accounts
-    ? html`${overview.headline('quiet', '?', isFirstTime ? 'Choose a password' : 'Log in', 'This node answers people with an account.')}
+    ? html`${overview.headline('quiet', '?', isFirstTime ? 'Set your password' : 'Log in', isFirstTime ? 'Enter your invitation code and choose a password.' : 'Enter your Belay username and password.')}
       <form class="token" @submit=${login}>
         ${isFirstTime
-          ? html`<label>Word that you were given <input name="invitation" autocomplete="off" required></label>`
-          : html`<label>Name <input name="name" autocomplete="username" required></label>`}
+          ? html`<label>Invitation code <input name="invitation" autocomplete="off" required></label>`
+          : html`<label>Username <input name="name" autocomplete="username" required></label>`}
         <label>Password <input name="password" type="password" minlength=${isFirstTime ? 8 : 1} autocomplete=${isFirstTime ? 'new-password' : 'current-password'} required></label>
         <button>Log in</button>
       </form>
       ${wrong}
-      <p><button @click=${otherForm}>${isFirstTime ? 'I have a password' : 'This is my first time'}</button></p>`
-    : html`${overview.headline('quiet', '?', 'This node asks for its token', detail)}
+      <p><button @click=${otherForm}>${isFirstTime ? 'Back to login' : 'Use an invitation code'}</button></p>`
+    : html`${overview.headline('quiet', '?', 'API token required', detail)}
       <form class="token" @submit=${login}>
         <label>Token <input name="token" type="password" autocomplete="current-password" required></label>
-        <button>Open</button>
+        <button>Log in</button>
       </form>
       ${wrong}
       <p class="soft">${hint}</p>`;

@@ -10,18 +10,18 @@ const number = (text) => (/^\d+$/.test(text) ? Number(text) : text);
 export function change({ name, state, cpus, memoryMiB, priority, disks }) {
   const isStopped = state === 'Stopped';
   const made = disks.filter((disk) => disk.kind === 'MIRRORED' || disk.kind === 'EPHEMERAL');
-  return button('Change', {
-    title: `Change ${name}?`,
-    text: isStopped ? 'Its guest sees this at its next start.' : 'Shut it down first to change its memory, its processors or its disks.',
+  return button('Edit', {
+    title: `Edit ${name}`, label: 'Save',
+    text: isStopped ? 'Changes take effect the next time the VM starts.' : 'Shut down the VM to change its memory, CPUs or disks.',
     method: 'PATCH',
     path: `vms/${name}`,
     inputs: [
       { label: 'Memory', name: 'memoryMiB', now: size(memoryMiB), isFixed: !isStopped },
-      { label: 'Processors', name: 'cpus', now: `${cpus}`, isFixed: !isStopped },
+      { label: 'CPUs', name: 'cpus', now: `${cpus}`, isFixed: !isStopped },
       ...made.map((disk) => ({
-        label: `Size of disk ${disk.name}`, name: `disk ${disk.name}`, now: disk.sizeMiB ? size(disk.sizeMiB) : '', isFixed: !isStopped,
+        label: `Disk size (${disk.name})`, name: `disk ${disk.name}`, now: disk.sizeMiB ? size(disk.sizeMiB) : '', isFixed: !isStopped,
       })),
-      { label: 'Priority: where room is short, a higher one starts first', name: 'priority', now: `${priority}` },
+      { label: 'Priority (higher starts first when capacity is low)', name: 'priority', now: `${priority}` },
     ],
     body: (changed) => ({
       ...Object.fromEntries(['memoryMiB', 'cpus', 'priority'].filter((field) => changed.has(field)).map((field) => [field, number(changed.get(field))])),

@@ -95,7 +95,7 @@ async function problemOf(response) {
 }
 
 const UNANSWERED = {
-  detail: 'The node did not answer.', hint: 'It may have been done all the same: look before you try again.',
+  detail: 'The node did not respond.', hint: 'The request may still have succeeded. Check before you retry.',
 };
 
 /** Gives an order; tells why it was refused, or null. A body, if there is one, is sent as JSON. */

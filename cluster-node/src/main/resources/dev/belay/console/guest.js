@@ -6,8 +6,8 @@ const AGAIN_MS = 1000;
 
 /** The guest gets every key, Tab among them, so the keyboard needs a way of its own in and out. */
 export const keyboard = () => html`<p class="actions">
-  <button id="type" @click=${() => document.querySelector('.guest').enter()}>Type there</button>
-  <span class="soft">Ctrl-] gives the keyboard back to this page.</span></p>`;
+  <button id="type" @click=${() => document.querySelector('.guest').enter()}>Capture keyboard</button>
+  <span class="soft">Press Ctrl-] to release the keyboard.</span></p>`;
 
 /** Tells which run of a VM is meant; empty: it runs nowhere. */
 export const run = (vm) => (vm.primary ? `${vm.primary} ${vm.epoch}` : '');
@@ -36,7 +36,7 @@ export class Guest extends HTMLElement {
     try {
       await this.load();
     } catch {
-      this.textContent = `The viewer could not be loaded. Load this page again, or on a server: belay vm ${this.instead} ${this.getAttribute('name')}`;
+      this.textContent = `The viewer failed to load. Reload the page, or run this on a server: belay vm ${this.instead} ${this.getAttribute('name')}`;
       return;
     }
     this.#isLoaded = true;

@@ -28,7 +28,7 @@ const rank = (vm, { tone }) => (tone === 'quiet' ? order.length : order.indexOf(
 
 export const said = (vm) => {
   const condition = conditions[vm.condition];
-  return vm.percent === null ? condition : { ...condition, word: `${condition.word}, ${vm.percent} %` };
+  return vm.percent === null ? condition : { ...condition, word: `${condition.word}, ${vm.percent}%` };
 };
 
 /**
@@ -43,21 +43,21 @@ export function map(nodes, vms, say = said) {
     .map((vm) => ({ vm, rank: rank(vm, say(vm)) }))
     .sort((a, b) => a.rank - b.rank || a.vm.name.localeCompare(b.vm.name));
   return html`<section class="map ${servers.length > MOST_COLUMNS ? 'many' : ''}" .style=${`--columns:${servers.length}`}
-      aria-label="What runs where">
+      aria-label="VM placement">
     <div class="heads">
-      <span>${isLong ? html`<input type="search" value=${sought} placeholder="Find" aria-label="Find a VM or server" @input=${seek}>` : nothing}</span>
+      <span>${isLong ? html`<input type="search" value=${sought} placeholder="Search" aria-label="Search VMs and servers" @input=${seek}>` : nothing}</span>
       <div class="cells">${servers.map(head)}</div>
       <span></span>
     </div>
     <ul>${shown.slice(0, mostRows).map(({ vm }) => row(vm, servers, say(vm)))}</ul>
-    ${shown.length > mostRows ? html`<p class="none">These are ${mostRows} of ${shown.length}, the worst first. <button @click=${showMore}>Show more</button></p>` : nothing}
-    ${shown.length ? nothing : html`<p class="none">${vms.length ? 'No VM or server of that name.' : 'No VM.'}</p>`}
+    ${shown.length > mostRows ? html`<p class="none">Showing ${mostRows} of ${shown.length} VMs, problems first. <button @click=${showMore}>Show more</button></p>` : nothing}
+    ${shown.length ? nothing : html`<p class="none">${vms.length ? 'No matching VMs or servers.' : 'No VMs.'}</p>`}
     <p class="legend" aria-hidden="true">
-      <span><i class="knot runs"></i> runs</span>
-      <span><i class="knot"></i> has a copy</span>
-      <span><i class="rope both flat"></i> runs on both at once</span>
-      <span><i class="knot copying"></i> is getting a copy</span>
-      <span><i class="knot gone"></i> is lost</span>
+      <span><i class="knot runs"></i> running</span>
+      <span><i class="knot"></i> disk mirror</span>
+      <span><i class="rope both flat"></i> lockstep</span>
+      <span><i class="knot copying"></i> syncing</span>
+      <span><i class="knot gone"></i> server down</span>
     </p>
   </section>`;
 }
@@ -67,9 +67,9 @@ const head = (server) => html`
     <b>${server.name}</b>
     <span class="state">${isLost(server) ? '✕ ' : ''}${server.state === 'up' ? plural(server.vms, 'VM') : server.state}</span>
     ${server.memoryMiB === null ? nothing : html`
-      <meter min="0" max=${server.memoryMiB} .value=${server.memoryMiB - server.freeMiB} aria-label="memory given to VMs"></meter>
+      <meter min="0" max=${server.memoryMiB} .value=${server.memoryMiB - server.freeMiB} aria-label="Memory reserved for VMs"></meter>
       <small>${gib(server.freeMiB)} free</small>`}
-    ${server.ifItDies ? html`<small>if it dies: ${server.ifItDies}</small>` : nothing}
+    ${server.ifItDies ? html`<small>if it fails: ${server.ifItDies}</small>` : nothing}
   </a>`;
 
 function row(vm, servers, { sign, word, tone }) {
@@ -86,9 +86,9 @@ function row(vm, servers, { sign, word, tone }) {
 }
 
 function where({ primary, secondary, lockstep }) {
-  if (!primary) return secondary ? `runs nowhere, copy on ${secondary}` : 'runs nowhere';
+  if (!primary) return secondary ? `not running, disks on ${secondary}` : 'not running';
   if (!secondary) return `on ${primary}`;
-  return lockstep ? `on ${primary} and ${secondary}` : `on ${primary}, copy on ${secondary}`;
+  return lockstep ? `on ${primary} and ${secondary}` : `on ${primary}, replicated to ${secondary}`;
 }
 
 function rope(vm, servers) {

@@ -118,33 +118,33 @@ export function view() {
     .value=${form[name]} placeholder=${example} ?disabled=${own !== null} autocomplete="off" autocapitalize="off" spellcheck="false"
     aria-invalid=${why === nothing ? nothing : 'true'} aria-describedby=${why} @input=${type}>`);
   return html`
-    ${headline('quiet', '+', 'A new VM', 'It starts at once, and gets a copy of its disk on a second server.')}
-    ${made.map((vm) => html`<div class="concern warn" role="status"><b><a href="#/vm/${vm.name}">${vm.name}</a> is there, but:</b>
+    ${headline('quiet', '+', 'Create a VM', 'The VM starts immediately, and its disk is replicated to a second server.')}
+    ${made.map((vm) => html`<div class="concern warn" role="status"><b><a href="#/vm/${vm.name}">${vm.name}</a> was created with warnings:</b>
       ${vm.warnings.map((warning) => html`<p>${warning}</p>`)}</div>`)}
     <form class="new" @submit=${submit}>
       <div>
         ${input('name', 'Name', 'web')}
         ${input('memory', 'Memory', '2G')}
-        ${input('cpus', 'Processors', '1')}
-        ${row('level', 'When something fails', ({ id, why }) => html`<select id=${id} name="level" ?disabled=${own !== null}
+        ${input('cpus', 'CPUs', '1')}
+        ${row('level', 'Protection level', ({ id, why }) => html`<select id=${id} name="level" ?disabled=${own !== null}
           aria-invalid=${why === nothing ? nothing : 'true'} aria-describedby=${why} @change=${type}>
           ${Object.entries(levels).map(([level, what]) => html`<option value=${level.toLowerCase()}
             ?selected=${form.level === level.toLowerCase()}>${level.toLowerCase()}: ${what}</option>`)}</select>`)}
-        ${input('image', 'Image that its disk begins as, on each server', 'none: the disk is empty')}
-        ${input('size', 'Size of its disk', form.image ? 'as large as the image' : '20G')}
-        ${input('medium', 'Medium to install from, on each server', 'none')}
+        ${input('image', 'Disk image (name, or path on every server)', 'none (empty disk)')}
+        ${input('size', 'Disk size', form.image ? 'same as the image' : '20G')}
+        ${input('medium', 'Installation ISO (name, or path on every server)', 'none')}
         ${input('bridge', 'Network bridge', 'none')}
       </div>
       <div>
-        <label for="new-text">The same as text</label>
+        <label for="new-text">YAML</label>
         <textarea id="new-text" rows="14" spellcheck="false" .value=${own ?? specification(form)} @input=${write}></textarea>
         ${own === null
-          ? html`<p class="soft">Write here what the form does not have. As a file it is for <code>belay vm create -f</code>.</p>`
-          : html`<p>Now this text counts. <button type="button" @click=${backToForm}>Back to the form</button></p>`}
+          ? html`<p class="soft">Edit the YAML for more options, or save it as a file for <code>belay vm create -f</code>.</p>`
+          : html`<p>The form is disabled because you edited the YAML. <button type="button" @click=${backToForm}>Discard YAML edits</button></p>`}
       </div>
       <div class="send">
         ${others.length ? html`<div role="alert">${others.map((text) => html`<p class="refusal">${text}</p>`)}</div>` : nothing}
-        <button ?disabled=${isSent}>${isSent ? 'Asking the servers …' : 'Create it'}</button>
+        <button ?disabled=${isSent}>${isSent ? 'Creating…' : 'Create'}</button>
       </div>
     </form>`;
 }

@@ -19,7 +19,7 @@ export const mayOrder = (me) => me?.role !== 'VIEWER';
  * @param wish has the `title` and `text` of the question, the `path` below api/v1 with its `method`, and perhaps a
  *     `choice` of a query parameter: its `label`, its `name`, its `values`, each a pair of value and word, and its value `now`.
  *     Or it has `inputs`, each with `label`, `name`, its text `now` and perhaps `isFixed`; `body` then makes what is sent of
- *     a map of those that were changed
+ *     a map of those that were changed. Its `label`, if any, is the text of the confirm button
  */
 export const button = (label, wish) => html`<button @click=${() => ask({ label, ...wish })}>${label}…</button>`;
 
@@ -62,5 +62,5 @@ export const dialog = () => html`<dialog aria-labelledby="order">${order ? html`
     </label>` : nothing}
     ${order.inputs?.map(input)}
     ${refusal ? html`<p class="refusal" role="alert">${refusal.detail} ${refusal.hint}</p>` : nothing}
-    <p class="actions"><button ?disabled=${isSent}>${order.label}</button> <button type="button" @click=${leave}>Leave it</button></p>
+    <p class="actions"><button ?disabled=${isSent}>${order.label}</button> <button type="button" @click=${leave}>Cancel</button></p>
   </form>` : nothing}</dialog>`;

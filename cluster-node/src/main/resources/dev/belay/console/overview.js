@@ -27,11 +27,11 @@ export function view({ overview: { status, nodes, vms, lately } }) {
     (concern.urgency === 'NONE' && !concern.down.length && !concern.unprotected.length) === isNote));
   return html`
     ${headline(tone, sign, status.sentence, status.scope)}
-    ${list(concerns, 'What to do')}
+    ${list(concerns, 'Problems')}
     ${map(nodes, vms)}
-    <h2>Lately</h2>
-    ${lately.length ? html`<ul class="lately">${lately.map(passage)}</ul>` : html`<p class="soft">Nothing failed, and nothing moved.</p>`}
-    ${notes.length ? html`<h2>Good to know</h2>` : nothing} ${list(notes, 'Good to know')}`;
+    <h2>Recent activity</h2>
+    ${lately.length ? html`<ul class="lately">${lately.map(passage)}</ul>` : html`<p class="soft">No failovers or migrations.</p>`}
+    ${notes.length ? html`<h2>Notices</h2>` : nothing} ${list(notes, 'Notices')}`;
 }
 
 const list = (concerns, label) =>
@@ -54,11 +54,11 @@ const names = (what, vms) => (vms.length ? html`<p>${what}:
 
 /** A VM's way from one server to another, in a few words. */
 export const way = ({ from, to, totalMs, planned }) =>
-  totalMs === null ? `leaves ${from}`
-  : from === to ? `started anew on ${to}`
-  : `${planned ? 'moved' : 'failed over'} from ${from} to ${to}`;
+  totalMs === null ? `${planned ? 'migrating' : 'failing over'} from ${from}`
+  : from === to ? `restarted on ${to}`
+  : `${planned ? 'migrated' : 'failed over'} from ${from} to ${to}`;
 
 const passage = (it) => html`<li>
   <time datetime=${it.startedAt}>${time(it.startedAt)}</time>
   <span><a href="#/vm/${it.vm}">${it.vm}</a> ${way(it)}</span>
-  <span class="soft">${it.totalMs === null ? 'now' : seconds(it.totalMs)}</span></li>`;
+  <span class="soft">${it.totalMs === null ? 'in progress' : seconds(it.totalMs)}</span></li>`;

@@ -6,13 +6,13 @@ import { headline } from './overview.js';
 export const needs = (name) => ({ vm: `vms/${encodeURIComponent(name)}` });
 
 export function view({ vm, name }) {
-  if (!vm) return headline('quiet', '?', `There is no VM named ${name}`, 'It may have been deleted.');
+  if (!vm) return headline('quiet', '?', `VM ${name} not found`, 'It may have been deleted.');
   return html`
-    <h1 tabindex="-1">The screen of <a href="#/vm/${name}">${name}</a></h1>
+    <h1 tabindex="-1">Screen: <a href="#/vm/${name}">${name}</a></h1>
     <p class="soft">${vm.explanation}</p>
     ${keyboard()}
     <vm-screen class="guest" name=${name} run=${run(vm)}></vm-screen>
-    ${vm.level === 'SYSTEM' ? html`<p class="soft">The screen shows also what the second server does not know yet.</p>` : nothing}`;
+    ${vm.level === 'SYSTEM' ? html`<p class="soft">The screen may show changes that have not reached the secondary yet.</p>` : nothing}`;
 }
 
 customElements.define('vm-screen', class extends Guest {

@@ -5,8 +5,8 @@ import { headline } from './overview.js';
 import { isLost } from './words.js';
 
 const health = {
-  HEALTHY: ['quiet', '✓ well'],
-  UNKNOWN: ['quiet', '? not known'],
+  HEALTHY: ['quiet', '✓ healthy'],
+  UNKNOWN: ['quiet', '? unknown'],
   DEGRADED: ['warn', '! degraded'],
   FAILED: ['bad', '✕ failed'],
 };
@@ -14,13 +14,13 @@ const health = {
 export const needs = (name) => ({ server: `servers/${encodeURIComponent(name)}` });
 
 export function view({ overview: { nodes, vms }, me, server, name }) {
-  if (!server) return headline('quiet', '?', `There is no server named ${name}`, nothing);
+  if (!server) return headline('quiet', '?', `Server ${name} not found`, nothing);
   const isUp = server.state === 'up';
   return html`
-    ${headline(isUp ? 'good' : isLost(server) ? 'bad' : 'warn', isUp ? '✓' : isLost(server) ? '✕' : '!', `${name} is ${{ maintenance: 'in maintenance', fencing: 'being fenced', 'out-of-reach': 'out of reach' }[server.state] ?? server.state}`, server.explanation)}
-    <p class="actions">${isLost(server) ? nothing : html`<a class="button" href="#/what-if/${name}">What if it dies now?</a>`} ${mayOrder(me) ? orders(server) : nothing}</p>
+    ${headline(isUp ? 'good' : isLost(server) ? 'bad' : 'warn', isUp ? '✓' : isLost(server) ? '✕' : '!', `${name} is ${{ maintenance: 'in maintenance mode', fencing: 'being fenced', 'out-of-reach': 'unreachable' }[server.state] ?? server.state}`, server.explanation)}
+    <p class="actions">${isLost(server) ? nothing : html`<a class="button" href="#/what-if/${name}">What if it fails?</a>`} ${mayOrder(me) ? orders(server) : nothing}</p>
     ${server.role === 'server' ? map(nodes, vms.filter((vm) => vm.primary === name || vm.secondary === name)) : nothing}
-    ${server.components.length ? html`<h2>Its parts</h2>
+    ${server.components.length ? html`<h2>Components</h2>
       <ul class="parts">${server.components.map((part) => html`<li class=${health[part.health][0]}>
         <span>${part.kind.toLowerCase()} ${part.name}</span> <b class="sign">${health[part.health][1]}</b> <small>${part.why}</small></li>`)}</ul>` : nothing}`;
 }
@@ -29,11 +29,11 @@ function orders({ name, role, state, needed, maintenance }) {
   if (role !== 'server') return nothing;
   const path = `servers/${name}`;
   return html`${maintenance
-    ? button('End the maintenance', { title: `Let ${name} have VMs again?`, text: 'New copies may come there, too.', path: `${path}/activate` })
+    ? button('Exit maintenance mode', { title: `Return ${name} to service?`, text: 'The server will accept VMs and disk mirrors again.', path: `${path}/activate` })
     : isLost({ state }) ? nothing
-    : button('Empty it', {
-      title: `Empty ${name} for maintenance?`, path: `${path}/maintenance`,
-      text: `Its VMs go on on other servers, and what cannot move stays.${needed ? ` Do not switch ${name} off yet: all VMs of the cluster would stand still.` : ''}`,
+    : button('Enter maintenance mode', {
+      title: `Put ${name} in maintenance mode?`, path: `${path}/maintenance`,
+      text: `Its VMs will be live-migrated to other servers. VMs that cannot migrate will keep running here.${needed ? ` Do not power off ${name} yet. The cluster would lose quorum and pause all VMs.` : ''}`,
     })}
-  ${state === 'quarantined' ? button('End the quarantine', { title: `Let ${name} have VMs again?`, text: 'It was lost several times within an hour.', path: `${path}/release` }) : nothing}`;
+  ${state === 'quarantined' ? button('Release from quarantine', { title: `Return ${name} to service?`, text: 'The server was quarantined after failing several times within an hour.', path: `${path}/release` }) : nothing}`;
 }

@@ -13,14 +13,14 @@ const written = (name) => get(`vms/${encodeURIComponent(name)}/console?lines=500
 export const needs = (name) => ({ vm: `vms/${encodeURIComponent(name)}` });
 
 export function view({ vm, me, name }) {
-  if (!vm) return headline('quiet', '?', `There is no VM named ${name}`, 'It may have been deleted.');
+  if (!vm) return headline('quiet', '?', `VM ${name} not found`, 'It may have been deleted.');
   return html`
-    <h1 tabindex="-1">The serial console of <a href="#/vm/${name}">${name}</a></h1>
+    <h1 tabindex="-1">Serial console: <a href="#/vm/${name}">${name}</a></h1>
     <p class="soft">${vm.explanation}</p>
     ${mayOrder(me) && vm.primary
       ? html`${keyboard()}<vm-terminal class="guest" name=${name} run=${run(vm)}></vm-terminal>`
       : html`<vm-written name=${name} tabindex="0"></vm-written>`}
-    <p class="soft">Linux writes here, and lets you log in, if its kernel has <code>console=ttyS0</code>.</p>`;
+    <p class="soft">For boot messages and a login prompt, a Linux guest needs <code>console=ttyS0</code> on its kernel command line.</p>`;
 }
 
 // What a guest writes is no change of the cluster, so it is read on a timer of its own.
@@ -28,7 +28,7 @@ customElements.define('vm-written', class extends HTMLElement {
   async connectedCallback() {
     while (this.isConnected) {
       const text = await written(this.getAttribute('name'));
-      const shown = text === '' ? 'Its guest has written nothing.' : text;
+      const shown = text === '' ? 'No console output yet.' : text;
       if (shown !== null && shown !== this.textContent) this.textContent = shown;
       await new Promise((done) => setTimeout(done, AGAIN_MS));
     }

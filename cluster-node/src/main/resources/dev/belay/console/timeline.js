@@ -5,10 +5,10 @@ import { seconds, time } from './words.js';
 
 /** The first one of a list is open. */
 export const timeline = (failover, place) => html`<details class="failover" ?open=${place === 0}>
-  <summary><b>It ${way(failover)}</b> <span>${failover.totalMs === null ? 'not over yet' : `${seconds(failover.totalMs)} in all`}</span>
+  <summary><b>VM ${way(failover)}</b> <span>${failover.totalMs === null ? 'in progress' : `${seconds(failover.totalMs)} total`}</span>
     <small>${time(failover.startedAt)}: ${failover.cause}</small></summary>
   <div class="steps"><table>
-    <thead><tr><th>after</th><th>where</th><th>what</th><th>took</th></tr></thead>
+    <thead><tr><th>Elapsed</th><th>Node</th><th>Step</th><th>Duration</th></tr></thead>
     <tbody>${failover.steps.map(row)}</tbody>
   </table></div>
 </details>`;

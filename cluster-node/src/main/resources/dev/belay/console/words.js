@@ -1,4 +1,4 @@
-// Short forms. Whole sentences about the cluster come from the API, so that the page tells no story of its own.
+// Labels and units. Status sentences come from the API, so that the console and the CLI always agree.
 
 /** @type {(n: number, one: string) => string} */
 export const plural = (n, one) => `${n} ${one}${n === 1 ? '' : 's'}`;
@@ -17,21 +17,21 @@ export const time = (/** @type {string} */ iso) => {
 
 /** A sign and a word carry what is so; the tone only repeats them in colour. */
 export const conditions = {
-  OFF: { sign: '–', word: 'off', tone: 'quiet' },
+  OFF: { sign: '–', word: 'stopped', tone: 'quiet' },
   DOWN: { sign: '✕', word: 'down', tone: 'bad' },
-  PERHAPS_DOWN: { sign: '?', word: 'perhaps down', tone: 'bad' },
+  PERHAPS_DOWN: { sign: '?', word: 'possibly down', tone: 'bad' },
   STARTING: { sign: '✕', word: 'starting', tone: 'bad' },
   REBOOTING: { sign: '↻', word: 'rebooting', tone: 'warn' },
   STOPPING: { sign: '◔', word: 'shutting down', tone: 'warn' },
   UNPROTECTED: { sign: '!', word: 'not protected', tone: 'warn' },
-  SYNCING: { sign: '◔', word: 'getting a copy', tone: 'warn' },
+  SYNCING: { sign: '◔', word: 'syncing', tone: 'warn' },
   PROTECTED: { sign: '✓', word: 'protected', tone: 'good' },
 };
 
 export const levels = {
-  RESTART: 'when its server dies, it boots on another one',
-  COMPONENT: 'likewise, and it goes on when a disk or an uplink dies',
-  SYSTEM: 'it runs on two servers at once, and goes on when one dies',
+  RESTART: 'restarts on another server after a failure',
+  COMPONENT: 'also keeps running if a disk or uplink fails',
+  SYSTEM: 'keeps running if a server fails (lockstep)',
 };
 
 const there = ['up', 'quarantined', 'maintenance'];
