@@ -1,4 +1,4 @@
-/** The journal: a Pekko Persistence plugin that a quorum replicates. */
+/** The journal (cluster log): a Pekko Persistence plugin replicated across the voters. */
 @NullMarked
 package dev.belay.persistence;
 

@@ -43,7 +43,7 @@ final class GrowingRecords<R extends Record> extends Serializer<R> {
         int known = later.length == 0 ? first : later[later.length - 1];
         if (known != components.length) {
             throw new IllegalArgumentException(
-                    "%s is registered with %d components, but has %d. Say in its registration how many it has from cluster version %d on"
+                    "%s is registered with %d components but has %d. Add the component count for cluster version %d to its registration"
                             .formatted(
                                     type.getSimpleName(),
                                     known,
@@ -59,7 +59,7 @@ final class GrowingRecords<R extends Record> extends Serializer<R> {
                                     .map(RecordComponent::getType)
                                     .toArray(Class<?>[]::new));
         } catch (NoSuchMethodException e) {
-            throw new IllegalStateException(type + " is no record", e);
+            throw new IllegalStateException(type + " is not a record", e);
         }
         constructor.setAccessible(true);
     }
@@ -106,7 +106,7 @@ final class GrowingRecords<R extends Record> extends Serializer<R> {
                                     components.length,
                                     type.getSimpleName(),
                                     written,
-                                    written > first ? ": a newer version of Belay wrote it" : ""));
+                                    written > first ? " (written by a newer version of Belay)" : ""));
         }
         var values = usual.clone();
         for (int k = 0; k < written; k++) {
@@ -181,7 +181,7 @@ final class GrowingRecords<R extends Record> extends Serializer<R> {
         try {
             return constructor.newInstance(values);
         } catch (ReflectiveOperationException e) {
-            throw new KryoException("Cannot make a " + type.getSimpleName(), e);
+            throw new KryoException("Cannot instantiate " + type.getSimpleName(), e);
         }
     }
 

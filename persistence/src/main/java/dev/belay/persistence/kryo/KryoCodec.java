@@ -72,7 +72,7 @@ public final class KryoCodec {
         return new KryoCodec(
                 TypeTable.of(types),
                 () -> {
-                    throw new IllegalStateException("No actor references without an actor system");
+                    throw new IllegalStateException("Actor references require an actor system");
                 },
                 KryoCodec.class.getClassLoader(),
                 () -> ClusterVersion.NEWEST);
@@ -83,7 +83,7 @@ public final class KryoCodec {
         return types.manifest(object)
                 .orElseThrow(() ->
                         new IllegalArgumentException(
-                                "%s is not registered: add it to a KryoTypes in belay.kryo.types as persisted or message"
+                                "%s is not registered. Add it as persisted or message to a KryoTypes class in belay.kryo.types"
                                         .formatted(object.getClass().getName())));
     }
 
@@ -111,7 +111,7 @@ public final class KryoCodec {
         int spoken = version.getAsInt();
         if (spoken < ClusterVersion.NEWEST && types.needed(object) > spoken) {
             throw new IllegalStateException(
-                    "%s needs cluster version %d, but the cluster has version %d: older nodes would not understand it"
+                    "%s requires cluster version %d, but the cluster is at version %d. Older nodes could not read it"
                             .formatted(manifest(object), types.needed(object), spoken));
         }
         return toBytes(object, manifest(object));
@@ -134,7 +134,7 @@ public final class KryoCodec {
             return out.toBytes();
         } catch (RuntimeException e) {
             throw new IllegalArgumentException(
-                    "%s can not be written: %s. Register parts in a KryoTypes in belay.kryo.types"
+                    "Cannot serialize %s: %s. Register its nested types in a KryoTypes class in belay.kryo.types"
                             .formatted(manifest, e.getMessage()),
                     e);
         } finally {
@@ -155,13 +155,13 @@ public final class KryoCodec {
                 types.reading(manifest)
                         .orElseThrow(() ->
                                 new NotSerializableException(
-                                        "Unknown manifest '%s': it comes from a newer version, or its type is missing in belay.kryo.types"
+                                        "Unknown manifest '%s': either a newer version wrote it, or its type is missing from belay.kryo.types"
                                                 .formatted(manifest)));
         var object = read(bytes, manifest, reading);
         try {
             return reading.toPresent().apply(object);
         } catch (RuntimeException e) {
-            throw unreadable(manifest, "its upcaster failed: " + e.getMessage(), e);
+            throw unreadable(manifest, "upcaster failed: " + e.getMessage(), e);
         }
     }
 
@@ -183,7 +183,7 @@ public final class KryoCodec {
         pool.free(kryo);
         if (object == null || in.position() != bytes.length) {
             throw unreadable(
-                    manifest, (bytes.length - in.position()) + " bytes are left over", null);
+                    manifest, (bytes.length - in.position()) + " trailing bytes", null);
         }
         return object;
     }
@@ -197,7 +197,7 @@ public final class KryoCodec {
             String manifest, String why, @org.jspecify.annotations.Nullable Throwable cause) {
         var failure =
                 new NotSerializableException(
-                        "Bytes of '%s' can not be read: %s".formatted(manifest, why));
+                        "Cannot deserialize '%s': %s".formatted(manifest, why));
         if (cause != null) {
             failure.initCause(cause);
         }

@@ -54,7 +54,7 @@ public final class KryoSerializer extends SerializerWithStringManifest {
                 contributors.add((KryoTypes) type.getConstructor().newInstance());
             } catch (ReflectiveOperationException | ClassCastException e) {
                 throw new IllegalArgumentException(
-                        "Expected a public KryoTypes class in belay.kryo.types, but got '%s'"
+                        "Invalid entry '%s' in belay.kryo.types: must be a public class that implements KryoTypes"
                                 .formatted(name),
                         e);
             }

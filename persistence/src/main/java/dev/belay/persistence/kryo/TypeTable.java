@@ -64,7 +64,7 @@ final class TypeTable implements KryoTypes.Registry {
         var other = readings.putIfAbsent(manifest, reading);
         if (other != null) {
             throw new IllegalArgumentException(
-                    "Manifest '%s' is given to %s and to %s"
+                    "Manifest '%s' is assigned to both %s and %s"
                             .formatted(manifest, other.type().getName(), reading.type().getName()));
         }
     }
@@ -73,7 +73,7 @@ final class TypeTable implements KryoTypes.Registry {
     public void part(int id, Class<?> type) {
         if (id < FIRST_ID) {
             throw new IllegalArgumentException(
-                    "Expected an id from %d for %s, but got %d"
+                    "IDs start at %d, but %s has ID %d"
                             .formatted(FIRST_ID, type.getName(), id));
         }
         requireRecordOrEnum(type);
@@ -83,7 +83,7 @@ final class TypeTable implements KryoTypes.Registry {
         var other = classes.putIfAbsent(id, type);
         if (other != null) {
             throw new IllegalArgumentException(
-                    "Id %d is given to %s and to %s"
+                    "ID %d is assigned to both %s and %s"
                             .formatted(id, other.getName(), type.getName()));
         }
     }
@@ -99,7 +99,7 @@ final class TypeTable implements KryoTypes.Registry {
         for (var one : news) {
             if (!classes.containsValue(
                     one instanceof Enum<?> constant ? constant.getDeclaringClass() : one)) {
-                throw new IllegalArgumentException(one + " is new, but not registered");
+                throw new IllegalArgumentException(one + " is passed to since() but is not registered");
             }
             understanding.since(version, one);
         }
@@ -108,7 +108,7 @@ final class TypeTable implements KryoTypes.Registry {
     private static void requireRecordOrEnum(Class<?> type) {
         if (!type.isRecord() && !type.isEnum()) {
             throw new IllegalArgumentException(
-                    "Expected a record or an enum, but got " + type.getName());
+                    "Not a record or an enum: " + type.getName());
         }
     }
 

@@ -1,6 +1,6 @@
 /**
- * Bytes of events and messages: Kryo with explicit registration, for Pekko's serialization. What is
- * not registered is refused, in both directions.
+ * Kryo serialization of events and messages for Pekko. Every type must be registered explicitly;
+ * unregistered types are rejected on both read and write.
  */
 @NullMarked
 package dev.belay.persistence.kryo;

@@ -33,7 +33,7 @@ public final class JournalDisk {
             slow(folder, fsync(folder)).ifPresent(LOG::warn);
         } catch (IOException e) {
             // Whoever uses the folder hears of it, and says so.
-            LOG.debug("No fsync in {}", folder, e);
+            LOG.debug("Cannot measure fsync latency in {}", folder, e);
         }
     }
 
@@ -42,7 +42,7 @@ public final class JournalDisk {
         return fsync.compareTo(QUICK_ENOUGH) <= 0
                 ? Optional.empty()
                 : Optional.of(
-                        "The disk with the journal's folder %s needs %d ms to make a small write durable. With more than %d ms, everybody waits the longer when the journal's leader is lost (1.7 s with 50 ms), and with 100 ms leases may end before there is a new one. Put it (belay.node.data-dir) on an SSD, or on a disk that the VMs do not write to"
+                        "The disk that holds the cluster log (%s) is slow: fsync takes %d ms. Above %d ms, replacing a failed leader takes longer (1.7 s at 50 ms), and at 100 ms leases may expire before a new leader is elected. Move belay.node.data-dir to an SSD, or to a disk that VMs do not write to"
                                 .formatted(folder, fsync.toMillis(), QUICK_ENOUGH.toMillis()));
     }
 

@@ -26,7 +26,7 @@ public final class JournalExtension implements Extension {
                         .get(JournalSetup.class)
                         .orElseThrow(() ->
                                 new IllegalStateException(
-                                        "Expected a JournalSetup in the actor system's setup, but there is none"))
+                                        "The actor system was started without a JournalSetup"))
                         .journal();
         feed = new RaftFeed(journal, SerializationExtension.get(system));
     }

@@ -43,7 +43,7 @@ final class JournalRoom {
     void watch() {
         var lack = lackToGoOn();
         if (lack.isPresent() && !isLackTold) {
-            LOG.warn("This voter may have to end soon: {}", lack.get());
+            LOG.warn("This node may have to shut down soon: {}", lack.get());
         }
         isLackTold = lack.isPresent();
     }
@@ -63,7 +63,7 @@ final class JournalRoom {
         return free >= needed
                 ? Optional.empty()
                 : Optional.of(
-                        "the disk with the journal's folder %s is full: %d KiB are free, %d KiB are needed"
+                        "the disk that holds the cluster log (%s) is full: %d KiB free, %d KiB required"
                                 .formatted(folder, free >> 10, needed >> 10));
     }
 
@@ -81,7 +81,7 @@ final class JournalRoom {
         for (var cause = failure; cause != null; cause = cause.getCause()) {
             if (String.valueOf(cause.getMessage()).contains("No space left on device")) {
                 return Optional.of(
-                        "The disk with the journal's folder %s is full, so this voter can not store what it is to acknowledge and ends; nothing acknowledged is lost, and the other voters go on. Make room and start it again"
+                        "The disk that holds the cluster log (%s) is full, so this node is shutting down. No acknowledged writes are lost, and the other voters keep running. Free up space and start the node again"
                                 .formatted(folder));
             }
         }

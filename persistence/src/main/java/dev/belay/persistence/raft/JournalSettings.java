@@ -44,16 +44,16 @@ public record JournalSettings(
     public JournalSettings {
         voters = Map.copyOf(voters);
         if (voters.isEmpty()) {
-            throw new IllegalArgumentException("Expected at least one voter, but there is none");
+            throw new IllegalArgumentException("At least one voter is required");
         }
         if (electionTimeoutMin.compareTo(electionTimeoutMax) >= 0) {
             throw new IllegalArgumentException(
-                    "Expected an election time-out range, but got %s to %s"
+                    "Invalid election timeout range: %s to %s"
                             .formatted(electionTimeoutMin, electionTimeoutMax));
         }
         if (snapshotThreshold < 1) {
             throw new IllegalArgumentException(
-                    "Expected a snapshot threshold from 1, but got " + snapshotThreshold);
+                    "The snapshot threshold must be at least 1, but is " + snapshotThreshold);
         }
     }
 

@@ -139,7 +139,7 @@ final class JournalStateMachine extends BaseStateMachine {
             SyncedFiles.all(received());
         } catch (IOException e) {
             throw new UncheckedIOException(
-                    "The snapshot in %s can not be had on the disk".formatted(received()), e);
+                    "Cannot sync the snapshot in %s to disk".formatted(received()), e);
         }
     }
 
@@ -169,7 +169,7 @@ final class JournalStateMachine extends BaseStateMachine {
             logic = new JournalLogic(opened, voters);
             if (logic.version() > ClusterVersion.NEWEST) {
                 throw new IOException(
-                        "the cluster has version %d, and this build of Belay speaks %d and %d. Install the one that the other nodes have"
+                        "the cluster is at version %d, but this build of Belay supports only cluster versions %d and %d. Install the same build as on the other nodes"
                                 .formatted(
                                         logic.version(),
                                         ClusterVersion.OLDEST,
@@ -294,7 +294,7 @@ final class JournalStateMachine extends BaseStateMachine {
 
     private JournalStore whole() {
         if (store == null || broken) {
-            throw new IllegalStateException("The journal's store is not open");
+            throw new IllegalStateException("The cluster log store is not open");
         }
         return store;
     }
@@ -306,11 +306,11 @@ final class JournalStateMachine extends BaseStateMachine {
         broken = true;
         store.abandon();
         try {
-            folder.discard("it failed: " + cause);
+            folder.discard("store operation failed: " + cause);
         } catch (IOException e) {
             cause.addSuppressed(e);
         }
-        listener.onFatal("The journal's store failed", cause);
+        listener.onFatal("The cluster log store failed", cause);
     }
 
     /** Answers what other nodes ask of this voter, see {@link VoterDesk}. */
@@ -416,7 +416,7 @@ final class JournalStateMachine extends BaseStateMachine {
 
     @Override
     public void notifyLogFailed(Throwable cause, LogEntryProto entry) {
-        listener.onFatal("The Raft log can not be written", cause);
+        listener.onFatal("Cannot write the Raft log", cause);
     }
 
     /** The newest offset in this copy. */

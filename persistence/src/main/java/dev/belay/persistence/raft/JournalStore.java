@@ -62,7 +62,7 @@ final class JournalStore implements AutoCloseable {
     MVMap<String, byte[]> map(Table table) {
         var map = maps.get(table);
         if (map == null) {
-            throw new IllegalStateException("No table " + table);
+            throw new IllegalStateException("Unknown table " + table);
         }
         return map;
     }
@@ -130,7 +130,7 @@ final class JournalStore implements AutoCloseable {
         Entries entries(Table table) {
             var all = entries.get(table);
             if (all == null) {
-                throw new IllegalStateException("No table " + table);
+                throw new IllegalStateException("Unknown table " + table);
             }
             return all;
         }

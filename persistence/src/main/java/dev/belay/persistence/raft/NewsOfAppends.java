@@ -39,7 +39,7 @@ final class NewsOfAppends implements AutoCloseable {
             try {
                 listener.run();
             } catch (RuntimeException e) {
-                LOG.warn("A listener of the journal failed", e);
+                LOG.warn("Cluster log listener failed", e);
             }
         }
     }

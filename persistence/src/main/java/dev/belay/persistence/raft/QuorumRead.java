@@ -72,7 +72,7 @@ final class QuorumRead {
     }
 
     private void timeOut() {
-        var why = new TimeoutException("No leader that a majority knows answered in " + timeout);
+        var why = new TimeoutException("No leader confirmed by a quorum responded within " + timeout);
         synchronized (this) {
             if (lastFailure != null) {
                 why.initCause(lastFailure);

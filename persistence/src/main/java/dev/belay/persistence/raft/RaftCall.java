@@ -45,7 +45,7 @@ final class RaftCall {
     }
 
     private void timeOut() {
-        var why = new TimeoutException("No answer after " + timeout);
+        var why = new TimeoutException("No response after " + timeout);
         synchronized (this) {
             if (lastFailure != null) {
                 why.initCause(lastFailure);
@@ -79,7 +79,7 @@ final class RaftCall {
         }
         caller.later(
                 caller.attemptTimeout(),
-                () -> next(number, to, new IOException(to + " did not answer"), Duration.ZERO));
+                () -> next(number, to, new IOException(to + " did not respond"), Duration.ZERO));
         caller.put(to, request)
                 .whenComplete((reply, failure) -> answered(number, to, reply, failure));
     }
@@ -104,12 +104,12 @@ final class RaftCall {
                     VoterAnswer.Copy _,
                     VoterAnswer.Testimony _,
                     VoterAnswer.Age _ ->
-                    next(number, from, new IOException("Not an answer to a write"), PAUSE);
+                    next(number, from, new IOException("Unexpected response to a write"), PAUSE);
             case null ->
                     next(
                             number,
                             from,
-                            failure != null ? failure : new IOException("No answer"),
+                            failure != null ? failure : new IOException("No response"),
                             PAUSE);
         }
     }

@@ -90,7 +90,7 @@ final class RaftCaller implements AutoCloseable {
         if (command.length > RatisConfig.MAX_COMMAND) {
             return CompletableFuture.failedFuture(
                     new JournalException.Refused(
-                            "Expected at most %d bytes, but the write has %d"
+                            "Write too large: the limit is %d bytes, got %d"
                                     .formatted(RatisConfig.MAX_COMMAND, command.length)));
         }
         return change(VoterDesk.write(command));
@@ -104,7 +104,7 @@ final class RaftCaller implements AutoCloseable {
         return call(request)
                 .exceptionally(cause -> {
                     throw new JournalException.OutcomeUnknown(
-                            "No quorum answered within %s; whether the write is stored is unknown"
+                            "No quorum within %s; the write may or may not have been committed"
                                     .formatted(settings.requestTimeout()),
                             cause);
                 });
@@ -122,7 +122,7 @@ final class RaftCaller implements AutoCloseable {
                 .whenCompleteAsync((_, _) -> reads.remove(read), threads)
                 .exceptionally(cause -> {
                     throw new JournalException.Unavailable(
-                            "No quorum answered within " + settings.requestTimeout(), cause);
+                            "No quorum within " + settings.requestTimeout(), cause);
                 });
     }
 
@@ -226,7 +226,7 @@ final class RaftCaller implements AutoCloseable {
                         heard(voter, view);
                         return view;
                     }
-                    throw new IllegalStateException("Not an answer to a read: " + answer);
+                    throw new IllegalStateException("Unexpected response to a read: " + answer);
                 });
     }
 
@@ -308,7 +308,7 @@ final class RaftCaller implements AutoCloseable {
                     if (answer instanceof VoterAnswer.Copy(var content)) {
                         return content;
                     }
-                    throw new IllegalStateException("Not an answer to a look: " + answer);
+                    throw new IllegalStateException("Unexpected response to a local read: " + answer);
                 });
     }
 
@@ -319,7 +319,7 @@ final class RaftCaller implements AutoCloseable {
                     if (answer instanceof VoterAnswer.Testimony testimony) {
                         return testimony;
                     }
-                    throw new IllegalStateException("Not a testimony: " + answer);
+                    throw new IllegalStateException("Unexpected response to a participation query: " + answer);
                 });
     }
 
@@ -341,7 +341,7 @@ final class RaftCaller implements AutoCloseable {
                     throw new CompletionException(
                             failure != null
                                     ? failure
-                                    : new IllegalStateException("Not an age: " + answer));
+                                    : new IllegalStateException("Unexpected response to a rollback check: " + answer));
                 });
     }
 
@@ -438,7 +438,7 @@ final class RaftCaller implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        var why = new IOException("The journal is being closed");
+        var why = new IOException("The cluster log is shutting down");
         waiting.forEach(call -> call.fail(why));
         reads.forEach(read -> read.fail(why));
         timer.shutdownNow();

@@ -153,7 +153,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                     return; // Whoever follows the list of nodes ends this process in good order.
                 }
                 fatal(
-                        "The other voters do not count this one, as an operator readmitted it; it asks them to with its next start");
+                        "This node was removed from the voters because an operator readmitted it. It will ask to rejoin on its next start");
             }
 
             @Override
@@ -191,7 +191,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                 }
             } else {
                 caller.later(
-                        LAST_WORD, () -> fatal("The Raft peer of this node has stopped by itself"));
+                        LAST_WORD, () -> fatal("This node's Raft peer stopped unexpectedly"));
             }
             return;
         }
@@ -243,7 +243,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         if (voter.map(VoterPeer::isUnsure).orElse(false)) {
             return CompletableFuture.failedFuture(
                     new JournalException.Refused(
-                            "this node asks the others first whether its data is all that it ever had"));
+                            "this node is still verifying with the other voters that its data was not rolled back"));
         }
         return done(new Command.Booted(node.value(), run));
     }
@@ -298,13 +298,13 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         if (settings.isChanging()) {
             return CompletableFuture.failedFuture(
                     new JournalException.Refused(
-                            "a node that lost its data joins this cluster again: belay server add, and on that node belay join --instead-of "
+                            "in this cluster, a node that lost its data must rejoin. Run belay server add, and then on that node: belay join --instead-of "
                                     + name));
         }
         var lost = RaftPeerId.valueOf(name);
         if (!caller.voters().contains(lost)) {
             return CompletableFuture.failedFuture(
-                    new JournalException.Refused(name + " has no vote in the journal"));
+                    new JournalException.Refused(name + " is not a voting node"));
         }
         return hasData(lost, LOOKS)
                 .thenCompose(hasData ->
@@ -312,7 +312,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                                 ? CompletableFuture.failedFuture(
                                         new JournalException.Refused(
                                                 name
-                                                        + " answers out of its own copy of the journal: it lost nothing"))
+                                                        + " still has its copy of the cluster log and does not need to be readmitted"))
                                 : caller.change(VoterDesk.discount(name)))
                 .thenCompose(_ -> done(new Command.Readmits(name)));
     }
@@ -444,16 +444,16 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     private CompletableFuture<Void> take(Electorate now, Map<String, String> next) {
-        LOG.info("The voters change from {} to {}", now.all(), next.keySet());
+        LOG.info("Voters are changing from {} to {}", now.all(), next.keySet());
         var change = voter.orElseThrow().machine().count(now, next);
         var fresh = new TreeSet<>(next.keySet());
         fresh.removeAll(now.present().keySet());
         watchOver(change, fresh);
         return change.handle((answer, failure) -> {
             if (answer instanceof VoterAnswer.Applied) {
-                LOG.info("The voters are {}", next.keySet());
+                LOG.info("Voters are now {}", next.keySet());
             } else {
-                LOG.info("The voters did not change yet: {}", failure != null ? failure : answer);
+                LOG.info("Voter change is not complete yet: {}", failure != null ? failure : answer);
             }
             return null;
         });
@@ -477,7 +477,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                                             watchOver(change, fresh);
                                         } else if (!change.isDone()) {
                                             fatal(
-                                                    "%s was to vote and does not answer any more; another leader goes on"
+                                                    "%s stopped responding while being promoted to voter. This node is shutting down so that another leader can take over"
                                                             .formatted(String.join(", ", fresh)));
                                         }
                                     });
@@ -675,7 +675,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     static JournalException refused(Reply answer) {
-        return new JournalException.Refused("The journal refused: " + answer);
+        return new JournalException.Refused("The cluster log rejected the request: " + answer);
     }
 
     /** Stops this node's part. Requests under way fail; what was acknowledged is kept. */
@@ -686,13 +686,13 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         try {
             caller.close();
         } catch (IOException e) {
-            LOG.warn("Closing the journal's client failed", e);
+            LOG.warn("Cannot close the cluster log client", e);
         }
         voter.ifPresent(peer -> {
             try {
                 peer.close();
             } catch (IOException e) {
-                LOG.warn("Closing the Raft peer failed", e);
+                LOG.warn("Cannot close the Raft peer", e);
             }
         });
     }

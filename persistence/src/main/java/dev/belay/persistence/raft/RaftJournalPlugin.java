@@ -92,7 +92,7 @@ public final class RaftJournalPlugin extends AsyncWriteJournal {
             throw unknown;
         }
         throw new IllegalArgumentException(
-                "The event can not be serialized: " + failure.getMessage(), failure);
+                "Cannot serialize the event: " + failure.getMessage(), failure);
     }
 
     /**
@@ -111,7 +111,7 @@ public final class RaftJournalPlugin extends AsyncWriteJournal {
             case Reply.Malformed(var why) -> Optional.of(new JournalException.Refused(why));
             case Reply.Conflict(var highest) ->
                     throw new JournalException.SequenceConflict(
-                            "Another writer of %s was faster: %d is taken, the highest is %d"
+                            "Concurrent write to %s: sequence number %d is already taken (the highest is %d)"
                                     .formatted(
                                             append.persistenceId(),
                                             append.events().getFirst().sequenceNr(),

@@ -99,7 +99,7 @@ final class ReplyCodec {
                     case VERSIONED_STATUS -> new Reply.Status(in.i64(), in.i64(), in.i32());
                     case STANDING -> new Reply.Standing(VoterRegister.Standing.read(in));
                     case MALFORMED -> new Reply.Malformed(in.text());
-                    default -> throw new MalformedException("Unknown answer " + code);
+                    default -> throw new MalformedException("Unknown reply type " + code);
                 };
         in.end();
         return answer;

@@ -100,7 +100,7 @@ final class SetBackWatch {
             }
             tellNewOnes();
         } catch (IOException e) {
-            LOG.warn("This voter could not note its age; it tries again", e);
+            LOG.warn("Cannot save this voter's age counter; retrying", e);
         }
     }
 
@@ -148,7 +148,7 @@ final class SetBackWatch {
             long age = ages.of(voter);
             if (remembered > age && !isNew) {
                 LOG.error(
-                        "{} remembers this voter at the age of {}, but by its own folder it is {}",
+                        "Rollback detected: {} last saw this voter's age counter at {}, but the value on disk is {}",
                         other,
                         remembered,
                         age);
@@ -160,7 +160,7 @@ final class SetBackWatch {
                 ages.note(voter, remembered + LEAP);
             }
         } catch (IOException e) {
-            throw new UncheckedIOException("This voter's age cannot be read or noted", e);
+            throw new UncheckedIOException("Cannot read or save this voter's age counter", e);
         }
         answered.add(other);
         tellNewOnes();

@@ -71,7 +71,7 @@ final class SnapshotExport implements AutoCloseable {
         } catch (MVStoreException e) {
             onDamage.accept(e);
         } catch (IOException | RuntimeException e) {
-            LOG.warn("No snapshot at {}, the Raft log is kept instead", at, e);
+            LOG.warn("Snapshot at {} failed; keeping the Raft log", at, e);
         }
         synchronized (this) {
             finished = written.orElse(null);

@@ -61,7 +61,7 @@ final class SnapshotFile {
     private static void read(DataInputStream in, JournalStore target) throws IOException {
         int magic = in.readInt();
         if (magic != MAGIC) {
-            throw new IOException("Expected a journal snapshot, but it starts with " + magic);
+            throw new IOException("Not a cluster log snapshot: the file starts with " + magic);
         }
         for (int tables = in.readInt(); tables > 0; tables--) {
             var table = table(in.readUTF());
@@ -82,6 +82,6 @@ final class SnapshotFile {
                 return table;
             }
         }
-        throw new IOException("This version knows no table '" + title + "'");
+        throw new IOException("This version of Belay does not support table '" + title + "'");
     }
 }

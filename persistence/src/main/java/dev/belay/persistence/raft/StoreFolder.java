@@ -37,7 +37,7 @@ final class StoreFolder {
     JournalStore open(Optional<SingleFileSnapshotInfo> snapshot) throws IOException {
         Files.createDirectories(folder);
         if (Files.exists(openedAt) && !Files.readString(openedAt).equals(bootId())) {
-            discard("the machine went down while it was open");
+            discard("the machine went down while the store was open");
         }
         var store = openWhole();
         // This is noted before a snapshot is read that may be damaged: otherwise the next try would
@@ -59,14 +59,14 @@ final class StoreFolder {
         try {
             return JournalStore.open(file);
         } catch (MVStoreException | IllegalStateException e) {
-            discard("it can not be opened: " + e.getMessage());
+            discard("cannot open the file: " + e.getMessage());
             return JournalStore.open(file);
         }
     }
 
     private void restore(SingleFileSnapshotInfo snapshot) throws IOException {
         var path = snapshot.getFile().getPath();
-        LOG.info("Making the store anew from {}", path);
+        LOG.info("Rebuilding the cluster log store from {}", path);
         // The sum is computed anew, as after a restart the known one was itself read from beside
         // the file.
         MD5FileUtil.verifySavedMD5(path.toFile(), MD5FileUtil.computeMd5ForFile(path.toFile()));
@@ -81,7 +81,7 @@ final class StoreFolder {
     /** Puts the store aside, for somebody to look at; the next open makes a new one. */
     void discard(String why) throws IOException {
         if (Files.exists(file)) {
-            LOG.warn("The store {} is put aside: {}", file, why);
+            LOG.warn("Moving cluster log store {} aside: {}", file, why);
             Files.move(
                     file,
                     file.resolveSibling("journal.mv.damaged"),

@@ -113,7 +113,7 @@ final class StoredAppends {
      */
     void forget() {
         earlier = CompletableFuture.completedFuture(true);
-        var why = new IOException("A snapshot took the place of the log");
+        var why = new IOException("The log was replaced by a snapshot");
         unanswered.forEach(answer -> answer.completeExceptionally(why));
     }
 
@@ -147,7 +147,7 @@ final class StoredAppends {
     private void check(long term) throws IOException {
         if (!voter.isIn(term)) {
             throw new IOException(
-                    "This voter is in a newer term than %d, or could not store that it is in that one"
+                    "This voter has moved past term %d, or could not persist that term"
                             .formatted(term));
         }
     }

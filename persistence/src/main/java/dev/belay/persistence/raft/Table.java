@@ -36,7 +36,7 @@ enum Table {
     /** Numbers in keys sort as text when they have one width. Never negative. */
     static String key(long number) {
         if (number < 0) {
-            throw new IllegalArgumentException("Expected a number from 0, but got " + number);
+            throw new IllegalArgumentException("The number must not be negative: " + number);
         }
         var digits = Long.toHexString(number);
         return "0".repeat(16 - digits.length()) + digits;

@@ -7,7 +7,7 @@ package dev.belay.persistence.raft;
 final class UnknownCommandException extends RuntimeException {
     UnknownCommandException(String why) {
         super(
-                "The journal has a command of a newer version of Belay, so this voter ends instead of falling apart from the others. Install the version that the other nodes have. ("
+                "The cluster log contains a command from a newer version of Belay. This node is shutting down to avoid diverging from the other voters. Install the same version as on the other nodes. ("
                         + why
                         + ")");
     }

@@ -12,7 +12,7 @@ final class UnreadableLogException extends IOException {
 
     UnreadableLogException(JournalSettings settings, Throwable cause) {
         super(
-                "Expected to read all that voter %1$s has stored in %2$s, but could not (%3$s). Perhaps the power went while it was written. It does not vote without all that it acknowledged; the other voters go on. Move that folder away, but keep it, run 'belay server readmit %1$s' against another node, and start this node again."
+                "Cannot read the cluster log of voter %1$s in %2$s (%3$s). Power may have failed during a write. This node cannot vote with an incomplete log; the other voters keep running. Move the directory aside (do not delete it), run 'belay server readmit %1$s' against another node, and start this node again."
                         .formatted(settings.node(), settings.folder(), cause.getMessage()),
                 cause);
     }

@@ -58,7 +58,7 @@ final class VoterAges {
             ages.put(line.substring(0, blank), Long.parseLong(line.substring(blank + 1)));
         } catch (IndexOutOfBoundsException | NumberFormatException e) {
             throw new IOException(
-                    "Expected a voter and its age in %s, but found '%s'".formatted(file, line), e);
+                    "Invalid line in %s: '%s' (expected a voter and its age counter)".formatted(file, line), e);
         }
     }
 }

@@ -81,7 +81,7 @@ sealed interface VoterAnswer {
                     case FAILED -> new Failed(in.text());
                     case TESTIMONY -> new Testimony(in.i64(), in.i64(), in.bytes());
                     case AGE -> new Age(in.i64());
-                    default -> throw new MalformedException("Unknown answer of a voter " + code);
+                    default -> throw new MalformedException("Unknown voter response type " + code);
                 };
         in.end();
         return answer;

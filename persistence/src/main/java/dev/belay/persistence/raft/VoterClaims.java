@@ -107,7 +107,7 @@ final class VoterClaims {
     }
 
     private String lost() {
-        return "Expected the journal of voter %s in %s, but the folder is empty. It cannot vote without what it stored; the others go on. If the data is elsewhere (a disk that is not mounted?), bring it back. If it is lost, empty this node's data folder and let it join again: belay join --instead-of %s"
+        return "The cluster log of voter %s is missing: %s is empty. This node cannot vote without its data; the other voters keep running. If the data still exists, for example on an unmounted disk, put it back. If it is lost, clear this node's data directory and rejoin: belay join --instead-of %s"
                 .formatted(settings.node(), settings.folder(), VoterIds.node(settings.node()));
     }
 
@@ -116,7 +116,7 @@ final class VoterClaims {
         try {
             peer.rememberThatItBeginsAnew();
         } catch (IOException e) {
-            onFatal.accept("The voter's folder can not be used: " + e);
+            onFatal.accept("Cannot use the cluster log directory: " + e);
             return;
         }
         repeat(
@@ -126,8 +126,8 @@ final class VoterClaims {
                         peer.begin(true);
                         awaitCount();
                     } catch (IOException | RuntimeException e) {
-                        LOG.error("The Raft peer can not start", e);
-                        onFatal.accept("The Raft peer can not start: " + e);
+                        LOG.error("Cannot start the Raft peer", e);
+                        onFatal.accept("Cannot start the Raft peer: " + e);
                     }
                 },
                 this::announce);
@@ -155,7 +155,7 @@ final class VoterClaims {
         var lack = peer.room().lackToStart();
         if (lack.isPresent()) {
             if (!isLackTold) {
-                LOG.error("This voter does not start: {}; it waits for room", lack.get());
+                LOG.error("Voter cannot start because {}; waiting for free space", lack.get());
                 isLackTold = true;
             }
             caller.later(PAUSE, this::openWithRoom);
@@ -166,13 +166,13 @@ final class VoterClaims {
             if (!peer.isOpen()) {
                 return;
             }
-            LOG.info("There is room in {}: this voter starts", settings.folder());
+            LOG.info("Voter is starting: {} has enough free space again", settings.folder());
         } catch (UnreadableLogException e) {
             onForgotten.accept(String.valueOf(e.getMessage()));
             return;
         } catch (IOException | RuntimeException e) {
-            LOG.error("The Raft peer can not start", e);
-            onFatal.accept("The Raft peer can not start: " + e);
+            LOG.error("Cannot start the Raft peer", e);
+            onFatal.accept("Cannot start the Raft peer: " + e);
             return;
         }
         start();
@@ -184,17 +184,17 @@ final class VoterClaims {
             return;
         }
         try {
-            LOG.info("The folder {} is empty; the others say: {}", settings.folder(), part);
+            LOG.info("Cluster log directory {} is empty; previous participation according to the other voters: {}", settings.folder(), part);
             peer.begin(part == Participation.READMITTED);
             claimOnceHeard(true);
         } catch (IOException | RuntimeException e) {
-            LOG.error("The Raft peer can not start", e);
-            onFatal.accept("The Raft peer can not start: " + e);
+            LOG.error("Cannot start the Raft peer", e);
+            onFatal.accept("Cannot start the Raft peer: " + e);
         }
     }
 
     private String forgotten() {
-        return "Expected the data of voter %1$s in %2$s, but the folder is empty, and the other voters know that %1$s took part in the journal before. It does not vote without what it stored, as entries could be lost by that; the other voters go on. If another node has this name, give this one a name of its own. If the data is elsewhere (a disk that is not mounted?), bring it back; if it is lost, run 'belay server readmit %1$s' against another node. Then start this node again."
+        return "The cluster log of voter %1$s is missing: %2$s is empty, but the other voters report that %1$s has voted before. This node will not vote without its data, because committed entries could be lost; the other voters keep running. If another node has the same name, give this node a unique name. If the data still exists, for example on an unmounted disk, put it back. If it is lost, run 'belay server readmit %1$s' against another node. Then start this node again."
                 .formatted(settings.node(), settings.folder());
     }
 
@@ -221,8 +221,8 @@ final class VoterClaims {
                                 peer.speak();
                                 claim();
                             } else {
-                                LOG.error("This voter's age can not be read", failure);
-                                onFatal.accept("This voter's age can not be read: " + failure);
+                                LOG.error("Cannot read this voter's age counter", failure);
+                                onFatal.accept("Cannot read this voter's age counter: " + failure);
                             }
                         });
     }
@@ -231,7 +231,7 @@ final class VoterClaims {
         try {
             caller.learn(peer.electorate());
         } catch (IOException e) {
-            LOG.warn("This voter could not read who votes; it asks the others", e);
+            LOG.warn("Cannot read the voter list locally; querying the other voters", e);
         }
     }
 
@@ -244,12 +244,12 @@ final class VoterClaims {
             return;
         }
         LOG.error(
-                "The folder {} was set back: it lacks what this voter acknowledged. It does not vote with that, and asks the others to let it begin anew",
+                "Cluster log in {} was rolled back and is missing entries that this voter acknowledged. This node has stopped voting and is asking the other voters to readmit it",
                 settings.folder());
         try {
             peer.keepSilent();
         } catch (IOException e) {
-            LOG.warn("Expected to remember that the folder was set back, but could not", e);
+            LOG.warn("Cannot record that the cluster log was rolled back", e);
         }
         tellOfSetBack();
     }
@@ -258,7 +258,7 @@ final class VoterClaims {
         try {
             onSetBack.run();
         } catch (RuntimeException e) {
-            LOG.error("Not all of this node knows yet that it was set back; it is told again", e);
+            LOG.error("Cannot notify the rest of this node of the rollback; retrying", e);
             caller.later(PAUSE, this::tellOfSetBack);
             return;
         }
@@ -268,7 +268,7 @@ final class VoterClaims {
     private void discount() {
         if (settings.isChanging()) {
             onForgotten.accept(
-                    "This voter's journal in %s was set back to an earlier state, so it does not vote any more; the others go on. Empty this node's data folder and let it join again: belay join --instead-of %s"
+                    "The cluster log in %s was rolled back to an earlier state, so this node no longer votes; the other voters keep running. Clear this node's data directory and rejoin: belay join --instead-of %s"
                             .formatted(settings.folder(), VoterIds.node(settings.node())));
             return;
         }
@@ -286,10 +286,10 @@ final class VoterClaims {
         try {
             peer.giveUpLog();
         } catch (IOException e) {
-            LOG.error("Expected to give up the log, but could not", e);
+            LOG.error("Cannot discard the rolled-back cluster log", e);
         }
         onFatal.accept(
-                "This voter's journal was set back to an earlier state. The others let it begin anew, which it does with its next start");
+                "This node's cluster log was rolled back to an earlier state. The other voters have readmitted the node, and it will resync on its next start");
     }
 
     private void claim() {
@@ -315,7 +315,7 @@ final class VoterClaims {
         try {
             peer.isCounted();
         } catch (IOException e) {
-            LOG.warn("Expected to forget that this voter began anew, but could not", e);
+            LOG.warn("Cannot clear this voter's resync marker", e);
         }
     }
 

@@ -208,7 +208,7 @@ final class VoterDesk {
     private static CompletableFuture<VoterAnswer> silence() {
         return CompletableFuture.failedFuture(
                 new IllegalStateException(
-                        "It has no say: it forgot what it stored, or does not know yet whether it did"));
+                        "This voter is inactive: its data was rolled back, or the rollback check is still pending"));
     }
 
     /** What is applied is looked up before the copy is, which then holds no less. */

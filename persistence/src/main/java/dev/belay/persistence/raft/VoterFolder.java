@@ -42,7 +42,7 @@ final class VoterFolder {
         var earlier = raft(RatisConfig.FIRST_GROUP);
         if (Files.exists(earlier) && !Files.exists(raft())) {
             Files.move(earlier, raft(), StandardCopyOption.ATOMIC_MOVE);
-            LOG.info("The journal of an earlier version in {} is taken over", folder);
+            LOG.info("Migrated the cluster log in {} from an earlier version", folder);
         }
     }
 
@@ -141,7 +141,7 @@ final class VoterFolder {
         try {
             Files.writeString(uncounted(), "");
         } catch (IOException e) {
-            LOG.warn("Expected to remember that nobody counts this voter, but could not", e);
+            LOG.warn("Cannot record that this node was removed from the voters", e);
         }
     }
 

@@ -80,9 +80,9 @@ final class VoterGuard {
             if (waited && !isWaitTold) {
                 // This is usual while a cluster forms, and its machines are started one by one.
                 LOG.info(
-                        "the folder of voter {} is empty. It waits until the others say whether it took part in the journal before, and heard {} so far. Those that have not applied all they stored need a leader first",
+                        "Voter {} has an empty cluster log and is waiting for the other voters to confirm whether it has voted before. Responses so far: {}. Voters with unapplied entries need a leader before they can confirm",
                         voter,
-                        answers.isEmpty() ? "nobody" : answers);
+                        answers.isEmpty() ? "none" : answers);
                 isWaitTold = true;
             }
             caller.later(PAUSE, this::look);
@@ -147,7 +147,7 @@ final class VoterGuard {
 
     private Testimony testimony(RaftPeerId other, VoterAnswer.Testimony answer) {
         if (!(ReplyCodec.decode(answer.answer()) instanceof Reply.Standing(var standing))) {
-            throw new MalformedException("Not an answer to how a voter stands");
+            throw new MalformedException("Unexpected response to a participation query");
         }
         long logEnd = logEnds.merge(other, answer.logEnd(), Math::min);
         return new Testimony(standing, extent(answer.applied(), logEnd));

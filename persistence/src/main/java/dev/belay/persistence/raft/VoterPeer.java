@@ -177,7 +177,7 @@ final class VoterPeer implements AutoCloseable {
                         GroupManagementRequest.newAdd(
                                 ClientId.randomId(), open.getId(), 0, group(anew), true));
         if (!reply.isSuccess()) {
-            throw new IOException("Ratis refused to begin", reply.getException());
+            throw new IOException("Ratis refused to create the Raft group", reply.getException());
         }
         voice.give();
         takesPart = true;
@@ -247,7 +247,7 @@ final class VoterPeer implements AutoCloseable {
         var address = URI.create("raft://" + text);
         if (address.getHost() == null || address.getPort() < 0) {
             throw new IllegalArgumentException(
-                    "Expected host:port as address of voter %s, but got '%s'"
+                    "The address of voter %s must be host:port, but is '%s'"
                             .formatted(settings.node(), text));
         }
         return address;
@@ -260,7 +260,7 @@ final class VoterPeer implements AutoCloseable {
             socket.bind(new java.net.InetSocketAddress(host, address.getPort()));
         } catch (IOException e) {
             throw new IOException(
-                    "The journal can not listen on %s: %s"
+                    "The cluster log cannot listen on %s: %s"
                             .formatted(address.getAuthority(), e.getMessage()),
                     e);
         }
@@ -358,7 +358,7 @@ final class VoterPeer implements AutoCloseable {
     Optional<String> obstacle() {
         if (takesPart && folder.wasSetBack()) {
             return Optional.of(
-                    "the journal in %s was set back to an earlier state; this voter begins anew as soon as a majority without it allows that"
+                    "the cluster log in %s was rolled back to an earlier state; this node will resync once the other voters have quorum without it and readmit it"
                             .formatted(settings.folder()));
         }
         var watching = watchdog;

@@ -99,7 +99,7 @@ final class VoterRegister {
             case 0 -> Participation.NONE;
             case 1 -> Participation.TAKEN;
             case 2 -> Participation.READMITTED;
-            default -> throw new MalformedException("Unknown part of a voter " + code);
+            default -> throw new MalformedException("Unknown voter participation code " + code);
         };
     }
 }

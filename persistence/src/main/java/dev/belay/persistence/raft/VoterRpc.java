@@ -44,7 +44,7 @@ final class VoterRpc implements RpcType {
 
     private static final String VOICE = "belay.voice";
     private static final String SILENT =
-            "This voter does not know yet whether it forgot something, so it has no say";
+            "This voter is inactive until it has verified that its data was not rolled back";
 
     /** What voters ask each other: the methods of {@link RaftServer} by which they do. */
     private static final Set<String> OF_VOTERS =
@@ -202,7 +202,7 @@ final class VoterRpc implements RpcType {
             }
             var request = arguments != null && arguments.length == 1 ? arguments[0] : null;
             if (isForAnother(request)) {
-                throw new IOException("This is the voter " + server.getId() + ", and no other one");
+                throw new IOException("Request reached voter " + server.getId() + ", but is addressed to another voter");
             }
             if (method.getName().equals("appendEntriesAsync")
                     && request instanceof AppendEntriesRequestProto append) {

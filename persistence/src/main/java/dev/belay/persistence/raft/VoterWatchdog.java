@@ -86,7 +86,7 @@ final class VoterWatchdog {
         boolean was = standsStill;
         standsStill = still >= STILL;
         if (standsStill && !was) {
-            LOG.warn("This voter can store nothing: {}", stillness());
+            LOG.warn("Voter cannot persist entries: {}", stillness());
         }
         if (standsStill && division.getInfo().isLeader()) {
             letAnotherLead(division, thoseWith(stored + 1));
@@ -98,7 +98,7 @@ final class VoterWatchdog {
         if (well.size() > config.getCurrentPeers().size() / 2
                 && config.getPreviousPeers().isEmpty()) {
             var next = RaftPeerId.valueOf(well.iterator().next());
-            LOG.info("{} is to lead, as the disks of {} work", next, well);
+            LOG.info("Transferring leadership to {}; voters with working disks: {}", next, well);
             var _ = handOver.to(next, settings.electionTimeoutMax());
         }
     }
@@ -144,7 +144,7 @@ final class VoterWatchdog {
     }
 
     private String stillness() {
-        return "the disk with the journal's folder %s stands still: what is to be stored there waits"
+        return "the disk that holds the cluster log (%s) is stalled and is not completing writes"
                 .formatted(settings.folder());
     }
 
@@ -164,7 +164,7 @@ final class VoterWatchdog {
         } else if (unready.isFor(term, UNREADY_LIMIT)) {
             unready.since(term);
             LOG.warn(
-                    "This voter leads for {} and has not got its first entry committed; it lets a leader be elected anew",
+                    "Leader has not committed its first entry after {}; forcing a new election",
                     UNREADY_LIMIT);
             var _ = handOver.toWhomeverIsElected(settings.electionTimeoutMax());
         }

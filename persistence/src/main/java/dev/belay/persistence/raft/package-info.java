@@ -1,6 +1,6 @@
 /**
- * The journal: a state machine that a quorum of voters replicates by Raft, kept on disk, and the
- * Pekko Persistence plugin on top of it.
+ * The journal (cluster log): a durable state machine replicated with Raft, and the Pekko
+ * Persistence plugin built on it.
  */
 @NullMarked
 package dev.belay.persistence.raft;

@@ -1,4 +1,4 @@
-/** Helps to test stored types, in any module. */
+/** Test support for persisted types, shared by all modules. */
 @NullMarked
 package dev.belay.persistence.kryo.testing;
 
