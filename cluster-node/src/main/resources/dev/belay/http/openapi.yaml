@@ -3,14 +3,14 @@ info:
   title: Belay
   version: v1
   description: >-
-    Keeps virtual machines running when the servers under them fail. Every node serves this, and any node answers for
-    any VM. The page api.md of Belay's manual has examples. Times are ISO 8601 in UTC. Fields are
-    always there; what does not exist is null. A query parameter that a path does not know is refused. Where a node
-    has a token, who asks from another machine must send it; once there are accounts, everybody but root on the node must
-    send that, a login or a program's token. Without any, a request that a web page of another site may
-    have sent is refused (foreign-page): an order whose Origin is not its Host, or without HTTPS any request to a name
-    that the node does not know. Each operation's x-role is the least that may call it: viewer, operator or admin, of
-    which each may do all that those before it may; anybody, a stranger too.
+    High availability and fault tolerance for KVM virtual machines. Every node serves this API and can answer for any
+    VM. For examples, see api.md in the manual. Times are ISO 8601 in UTC. Fields are always present, and null when they
+    have no value. Unknown query parameters are rejected. If a node has an API token, remote clients must send it. Once
+    accounts exist, everyone except root on the node must authenticate with that token, a session or a token from belay
+    token create. Unauthenticated requests that could be cross-site are rejected with foreign-page: changes whose Origin
+    differs from Host and, without HTTPS, any request for an unknown host name. Each operation's x-role is the minimum
+    role required: viewer, operator or admin. Each role includes the previous ones. The value anybody means that no
+    authentication is required.
 servers:
   - url: /api/v1
 security:
@@ -28,9 +28,9 @@ paths:
       tags: [VMs]
       operationId: listVms
       x-role: viewer
-      summary: 'All VMs, by name, as this node knows them'
+      summary: 'List VMs, sorted by name'
       responses:
-        '200': {description: All VMs; the header Belay-Current is false when this is only what the node last knew, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/VM'}}}}}
+        '200': {description: The VMs. The Belay-Current header is false if the data may be stale, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/VM'}}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         default: {$ref: '#/components/responses/Failure'}
@@ -38,22 +38,22 @@ paths:
       tags: [VMs]
       operationId: createVm
       x-role: operator
-      summary: 'Create a VM; of several all or none'
+      summary: Create one or more VMs (all or none)
       parameters:
-        - {name: start, in: query, description: 'false: do not start it', schema: {type: boolean, default: true}}
-        - {name: disks, in: query, description: 'kept: go on with the mirrored disks of the last VM of that name; e7: of the one whose newest epoch that was', schema: {type: string, default: new}}
-        - {name: of, in: query, description: 'go on with the mirrored disks of a deleted VM of this other name', schema: {$ref: '#/components/schemas/VmName'}}
-        - {name: ifMissing, in: query, description: 'true: one that is there as described is left as it is, and is no problem', schema: {type: boolean, default: false}}
-        - {name: dryRun, in: query, description: 'true: only check the specification and that a server can run it, as if the name were free', schema: {type: boolean, default: false}}
+        - {name: start, in: query, description: Start the VM after creating it, schema: {type: boolean, default: true}}
+        - {name: disks, in: query, description: 'Reuse the mirrored disks of a deleted VM with this name. Use kept for the most recent VM, or an epoch such as e7 for the VM whose last epoch that was', schema: {type: string, default: new}}
+        - {name: of, in: query, description: Reuse the mirrored disks of the deleted VM with this name, schema: {$ref: '#/components/schemas/VmName'}}
+        - {name: ifMissing, in: query, description: Succeed without changes if an identical VM already exists, schema: {type: boolean, default: false}}
+        - {name: dryRun, in: query, description: 'Only validate the specification and check that a server can run it, ignoring name conflicts', schema: {type: boolean, default: false}}
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/Specifications'}}
           application/yaml: {schema: {$ref: '#/components/schemas/Specifications'}}
       responses:
-        '200': {description: 'With ifMissing: it was there already', content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
-        '201': {description: 'Created; the header Location has its path. For a list, or several YAML documents, a list without that header', content: {application/json: {schema: {$ref: '#/components/schemas/CreatedVms'}}}}
-        '204': {description: 'With dryRun: the check passed'}
+        '200': {description: The VM already exists (with ifMissing), content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '201': {description: 'Created. The Location header contains the path of the VM. If the request is a list or has several YAML documents, the response is a list and has no Location header', content: {application/json: {schema: {$ref: '#/components/schemas/CreatedVms'}}}}
+        '204': {description: Validation passed (with dryRun)}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '409': {$ref: '#/components/responses/Conflict'}
@@ -66,14 +66,14 @@ paths:
       tags: [VMs]
       operationId: changeNamedVm
       x-role: operator
-      summary: 'Change the VM that the specification names; what its guest sees only while it is stopped'
+      summary: Update the VM named in the specification. Guest-visible changes require a stopped VM
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/Specification'}}
           application/yaml: {schema: {$ref: '#/components/schemas/Specification'}}
       responses:
-        '202': {description: Stored by a majority; the cluster pursues it, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -89,9 +89,9 @@ paths:
       tags: [VMs]
       operationId: showVm
       x-role: viewer
-      summary: 'One VM, as what decides for it says'
+      summary: Get a VM's state from its coordinator
       responses:
-        '200': {description: The VM; the header Belay-Current is false when this is only what the node last knew, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '200': {description: The VM. The Belay-Current header is false if the data may be stale, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -101,14 +101,14 @@ paths:
       tags: [VMs]
       operationId: changeVm
       x-role: operator
-      summary: 'Change a VM to a new specification; what its guest sees only while it is stopped'
+      summary: Replace a VM's specification. Guest-visible changes require a stopped VM
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/Specification'}}
           application/yaml: {schema: {$ref: '#/components/schemas/Specification'}}
       responses:
-        '202': {description: Stored by a majority; the cluster pursues it, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -122,14 +122,14 @@ paths:
       tags: [VMs]
       operationId: adjustVm
       x-role: operator
-      summary: 'Change single things of a VM; the others stay'
+      summary: Update individual settings of a VM
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/Adjustment'}}
           application/yaml: {schema: {$ref: '#/components/schemas/Adjustment'}}
       responses:
-        '202': {description: Stored by a majority; the cluster pursues it, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -143,11 +143,11 @@ paths:
       tags: [VMs]
       operationId: deleteVm
       x-role: operator
-      summary: Delete a VM; its disks stay
+      summary: Delete a VM and keep its disks
       parameters:
-        - {name: force, in: query, description: 'also while it runs: it is killed first', schema: {type: boolean, default: false}}
+        - {name: force, in: query, description: Power off the VM first if it is running, schema: {type: boolean, default: false}}
       responses:
-        '202': {description: Stored by a majority; the cluster pursues it, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -162,7 +162,7 @@ paths:
       x-role: operator
       summary: Start a VM
       responses:
-        '202': {description: Stored by a majority; the cluster pursues it, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -175,11 +175,11 @@ paths:
       tags: [VMs]
       operationId: stopVm
       x-role: operator
-      summary: Shut a VM down; it is killed when that takes longer than its shutdownSeconds
+      summary: 'Shut down a VM, and power it off if it exceeds shutdownSeconds'
       parameters:
-        - {name: kill, in: query, description: end it at once, schema: {type: boolean, default: false}}
+        - {name: kill, in: query, description: Power off immediately, schema: {type: boolean, default: false}}
       responses:
-        '202': {description: Stored by a majority; the cluster pursues it, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -192,11 +192,11 @@ paths:
       tags: [VMs]
       operationId: protectVm
       x-role: operator
-      summary: Change the level of a VM while it runs
+      summary: 'Change a VM''s protection level, even while it is running'
       parameters:
-        - {name: level, in: query, description: the level that it shall have, required: true, schema: {type: string, enum: [restart, component, system]}}
+        - {name: level, in: query, description: The new protection level, required: true, schema: {type: string, enum: [restart, component, system]}}
       responses:
-        '202': {description: Stored by a majority; the cluster pursues it, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -210,11 +210,11 @@ paths:
       tags: [VMs]
       operationId: rebootVm
       x-role: operator
-      summary: Shut it down and start it again
+      summary: Reboot a VM
       parameters:
-        - {name: kill, in: query, description: 'true: power it off without asking the guest', schema: {type: boolean, default: false}}
+        - {name: kill, in: query, description: Reset the VM without a clean shutdown, schema: {type: boolean, default: false}}
       responses:
-        '202': {description: Stored by a majority; the cluster pursues it, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -227,9 +227,9 @@ paths:
       tags: [VMs]
       operationId: switchOverVm
       x-role: operator
-      summary: Let the second server of a VM in lockstep go on with it
+      summary: Switch a lockstep VM over to its secondary
       responses:
-        '202': {description: Stored by a majority; the cluster pursues it, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -242,12 +242,12 @@ paths:
       tags: [VMs]
       operationId: moveVm
       x-role: operator
-      summary: Let it go on on another server
-      description: Its guest does not notice. The answer comes at once; it is there when movingTo is null again.
+      summary: Live-migrate a VM
+      description: 'The guest keeps running. The request returns immediately, and the migration is over when movingTo is null again.'
       parameters:
-        - {name: to, in: query, description: the name of that server, required: true, schema: {type: string}}
+        - {name: to, in: query, description: The target server, required: true, schema: {type: string}}
       responses:
-        '202': {description: Stored by a majority; the cluster pursues it, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -257,22 +257,22 @@ paths:
   /vms/{name}/cdroms/{drive}:
     parameters:
       - {$ref: '#/components/parameters/vm'}
-      - {name: drive, in: path, required: true, description: the name of one of its CD drives, schema: {type: string}}
+      - {name: drive, in: path, required: true, description: The name of the CD drive, schema: {type: string}}
     put:
       tags: [VMs]
       operationId: insertMedium
       x-role: operator
-      summary: 'Put a medium into it, also while the VM runs'
+      summary: 'Insert an ISO, even while the VM is running'
       description: >-
-        In place of what is in there; the guest is not asked. Refused while the VM runs in lockstep. The specification
-        has the medium from then on.
+        Replaces the current ISO without asking the guest, and updates the specification. Rejected while the VM is in
+        lockstep.
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/Medium'}}
           application/yaml: {schema: {$ref: '#/components/schemas/Medium'}}
       responses:
-        '202': {description: Stored by a majority; the VM's server puts it in, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '202': {description: Committed. The server inserts the ISO asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -286,9 +286,9 @@ paths:
       tags: [VMs]
       operationId: ejectMedium
       x-role: operator
-      summary: 'Take the medium out of it, also while the VM runs'
+      summary: 'Eject the ISO, even while the VM is running'
       responses:
-        '202': {description: Stored by a majority; the VM's server takes it out, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '202': {description: Committed. The server ejects the ISO asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -301,14 +301,14 @@ paths:
       tags: [VMs]
       operationId: readConsole
       x-role: viewer
-      summary: What its guest wrote last to its serial console
+      summary: Get recent serial console output
       description: >-
-        From the server that runs it, else from the last that did; also after it stopped, until that server restarts.
-        Without what a terminal would obey. Empty when no server has anything.
+        The output comes from the server that runs the VM or last ran it, and remains available until that server
+        restarts. Terminal control sequences are removed. The response is empty if no server has any output.
       parameters:
-        - {name: lines, in: query, description: 'so many at most; 64 KiB in all', schema: {type: integer, format: int32, minimum: 1, maximum: 10000, default: 100}}
+        - {name: lines, in: query, description: 'Maximum number of lines, up to 64 KiB in total', schema: {type: integer, format: int32, minimum: 1, maximum: 10000, default: 100}}
       responses:
-        '200': {description: The lines; the header Belay-Server names the server, content: {text/plain: {schema: {type: string}}}}
+        '200': {description: The output. The Belay-Server header names the server it came from, content: {text/plain: {schema: {type: string}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -320,19 +320,19 @@ paths:
       tags: [VMs]
       operationId: backUpVm
       x-role: operator
-      summary: Save its mirrored disks as they are now
+      summary: Back up a VM's mirrored disks
       description: >-
-        Running or stopped, at any level; from its second copy if it has one. The answer is a line of JSON for each step:
-        'percent', and at last 'done' with 'server' and 'folder', or 'error'. Whoever closes the connection before breaks
-        the backup off, and nothing is left of it. The folder has an image of each disk, vm.json, which creates such a VM,
-        and backup.json with its origin and checksums.
+        Works for running and stopped VMs at any level, and reads from the mirror or secondary if there is one. The
+        response streams JSON lines: percent for progress, then either done with server and folder, or error. Closing
+        the connection cancels the backup and removes its partial files. A backup contains an image of each disk, the
+        specification in vm.json, and its origin and checksums in backup.json.
       parameters:
-        - {name: to, in: query, required: true, description: 'a folder that is there on the VM''s servers; the backup is a new folder in it', schema: {type: string}}
-        - {name: keep, in: query, description: 'how many backups of this cluster, VM and series to keep; left out: all', schema: {type: integer, format: int32, minimum: 1, maximum: 10000}}
-        - {name: series, in: query, description: 'keep counts each series separately; daily is reserved', schema: {type: string, default: manual, pattern: '^[a-z0-9-]{1,40}$'}}
-        - {name: acceptMount, in: query, description: 'true: accept that the directory is on other storage than at the last backup', schema: {type: boolean, default: false}}
+        - {name: to, in: query, required: true, description: An existing directory on the VM's servers. The backup is created in a new subdirectory, schema: {type: string}}
+        - {name: keep, in: query, description: 'Number of backups to keep for this cluster, VM and series. Defaults to all', schema: {type: integer, format: int32, minimum: 1, maximum: 10000}}
+        - {name: series, in: query, description: Backup series. Retention applies to each series separately. The name daily is reserved, schema: {type: string, default: manual, pattern: '^[a-z0-9-]{1,40}$'}}
+        - {name: acceptMount, in: query, description: Accept that the directory is on different storage than at the last backup, schema: {type: boolean, default: false}}
       responses:
-        '200': {description: 'It has begun; this is one line', content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/BackupStep'}}}}
+        '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/BackupStep'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -345,17 +345,17 @@ paths:
       tags: [VMs]
       operationId: planBackups
       x-role: operator
-      summary: Let Belay save it each day
+      summary: Schedule daily backups
       description: >-
-        The first backup begins at once, also after each change of the plan. One that fails, or is not whole 12 hours
-        after its time, is a concern. The plan belongs to the name, and stays when the VM is deleted.
+        A backup starts immediately when the schedule is created or changed. A backup that fails or is 12 hours overdue
+        is reported as a problem. The schedule is tied to the VM name and remains if the VM is deleted.
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/DailyBackup'}}
           application/yaml: {schema: {$ref: '#/components/schemas/DailyBackup'}}
       responses:
-        '200': {description: All plans, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupPlan'}}}}}
+        '200': {description: All backup schedules, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupPlan'}}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -369,9 +369,9 @@ paths:
       tags: [VMs]
       operationId: endBackups
       x-role: operator
-      summary: 'Make no more daily backups of it; those that there are stay'
+      summary: Remove the backup schedule. Existing backups are kept
       responses:
-        '200': {description: All plans, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupPlan'}}}}}
+        '200': {description: All backup schedules, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupPlan'}}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -383,9 +383,9 @@ paths:
       tags: [VMs]
       operationId: listBackupPlans
       x-role: viewer
-      summary: 'Which VMs Belay saves each day, and how that went last'
+      summary: List backup schedules and their latest results
       responses:
-        '200': {description: All plans, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupPlan'}}}}}
+        '200': {description: All backup schedules, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BackupPlan'}}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         default: {$ref: '#/components/responses/Failure'}
@@ -395,10 +395,10 @@ paths:
       tags: [VMs]
       operationId: talkToConsole
       x-role: operator
-      summary: Read and type at its serial console
+      summary: Attach to the serial console
       description: >-
-        A WebSocket: its messages are what the guest writes from now on, and what you type. It ends when the guest does;
-        after a failover connect again.
+        A WebSocket that carries new guest output and your input. It closes when the guest stops. Reconnect after a
+        failover.
       responses:
         '101': {description: The WebSocket is open}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -414,9 +414,9 @@ paths:
       tags: [VMs]
       operationId: showAddresses
       x-role: operator
-      summary: Ask its guest agent which addresses its network cards have now
+      summary: Get the guest's IP addresses from the guest agent
       responses:
-        '200': {description: 'What the guest says, for each card', content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/CardAddresses'}}}}}
+        '200': {description: 'The addresses of each NIC, as reported by the guest', content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/CardAddresses'}}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -429,10 +429,10 @@ paths:
       tags: [VMs]
       operationId: talkToScreen
       x-role: operator
-      summary: 'See its screen, and use its keyboard and mouse'
+      summary: Connect to the screen (VNC)
       description: >-
-        A WebSocket with binary messages in the protocol of VNC, as noVNC speaks it. After a failover connect again. At
-        level system it shows what the second server does not know yet.
+        A binary WebSocket that carries the VNC protocol and works with noVNC. Reconnect after a failover. At level
+        system, the screen may show changes that have not reached the secondary yet.
       responses:
         '101': {description: The WebSocket is open}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -448,9 +448,9 @@ paths:
       tags: [VMs]
       operationId: takeScreenshot
       x-role: viewer
-      summary: What its screen shows now
+      summary: Take a screenshot
       responses:
-        '200': {description: The picture, content: {image/png: {schema: {type: string, format: binary}}}}
+        '200': {description: The screenshot, content: {image/png: {schema: {type: string, format: binary}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -463,7 +463,7 @@ paths:
       tags: [VMs]
       operationId: listFailovers
       x-role: viewer
-      summary: 'What happened when a server failed, step by step; the last twenty, newest last'
+      summary: 'List the last 20 failover timelines, oldest first'
       responses:
         '200': {description: The failovers, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Failover'}}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -476,9 +476,9 @@ paths:
       tags: [VMs]
       operationId: listImages
       x-role: viewer
-      summary: 'Images of the cluster: what disks begin as, and media for CD drives'
+      summary: List disk images and ISOs
       responses:
-        '200': {description: All, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Image'}}}}}
+        '200': {description: The images, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Image'}}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -489,15 +489,15 @@ paths:
       tags: [VMs]
       operationId: addImage
       x-role: operator
-      summary: Make an image of a file of the server that is asked
+      summary: Add an image from a file on the server that receives the request
       description: >-
-        Other formats become qcow2; media for CD drives stay as they are. The answer is a line of JSON for each step:
-        'percent', and at last 'done', or 'error'. Whoever closes the connection before breaks it off, and nothing is left
-        of it. The other servers then get the image by themselves.
+        Disk images are converted to qcow2, and ISOs are stored unchanged. The response streams JSON lines: percent for
+        progress, then done or error. Closing the connection cancels the import and removes its partial files. The image
+        is then replicated to the other servers automatically.
       parameters:
-        - {name: from, in: query, required: true, description: the absolute path of the file, schema: {type: string}}
+        - {name: from, in: query, required: true, description: The absolute path of the file, schema: {type: string}}
       responses:
-        '200': {description: 'It has begun; this is one line', content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/ImageStep'}}}}
+        '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/ImageStep'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '409': {$ref: '#/components/responses/Conflict'}
@@ -507,9 +507,9 @@ paths:
       tags: [VMs]
       operationId: removeImage
       x-role: operator
-      summary: Remove it from all servers; refused while a VM names it
+      summary: Remove an unused image from all servers
       responses:
-        '200': {description: Stored by a majority; the servers delete their files in a minute, content: {application/json: {schema: {$ref: '#/components/schemas/RemovedImage'}}}}
+        '200': {description: Committed. The servers delete their files in about a minute, content: {application/json: {schema: {$ref: '#/components/schemas/RemovedImage'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -521,7 +521,7 @@ paths:
       tags: [VMs]
       operationId: listDisks
       x-role: viewer
-      summary: 'The files of mirrored disks on all servers, also of deleted VMs'
+      summary: 'List mirrored disk files on all servers, including those of deleted VMs'
       responses:
         '200': {description: The files, content: {application/json: {schema: {$ref: '#/components/schemas/DiskFiles'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -532,12 +532,12 @@ paths:
       tags: [VMs]
       operationId: removeDisk
       x-role: admin
-      summary: Remove one such file for good, if no VM has it or may need it
+      summary: Permanently delete a disk file that no VM uses or may need
       parameters:
-        - {name: server, in: query, description: the server that has it, required: true, schema: {type: string}}
-        - {name: path, in: query, description: as the list tells it, required: true, schema: {type: string}}
+        - {name: server, in: query, description: The server that stores the file, required: true, schema: {type: string}}
+        - {name: path, in: query, description: 'The path, as shown in the list', required: true, schema: {type: string}}
       responses:
-        '200': {description: What was removed, content: {application/json: {schema: {$ref: '#/components/schemas/DiskFile'}}}}
+        '200': {description: The deleted file, content: {application/json: {schema: {$ref: '#/components/schemas/DiskFile'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -549,9 +549,9 @@ paths:
       tags: [servers]
       operationId: listServers
       x-role: viewer
-      summary: 'All nodes, witnesses too, by name, as this node sees them'
+      summary: 'List servers and witnesses, sorted by name'
       responses:
-        '200': {description: All nodes; the header Belay-Current is false when this is only what the node last knew, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Node'}}}}}
+        '200': {description: The nodes. The Belay-Current header is false if the data may be stale, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Node'}}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         default: {$ref: '#/components/responses/Failure'}
@@ -559,9 +559,9 @@ paths:
       tags: [servers]
       operationId: inviteServer
       x-role: admin
-      summary: Let one more machine join
+      summary: Create a join token for a new node
       responses:
-        '201': {description: A token that works once, content: {application/json: {schema: {$ref: '#/components/schemas/Ticket'}}}}
+        '201': {description: A single-use join token, content: {application/json: {schema: {$ref: '#/components/schemas/Ticket'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '409': {$ref: '#/components/responses/Conflict'}
@@ -574,9 +574,9 @@ paths:
       tags: [servers]
       operationId: showServer
       x-role: viewer
-      summary: One node
+      summary: Get a node
       responses:
-        '200': {description: The node; the header Belay-Current is false when this is only what the node last knew, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
+        '200': {description: The node. The Belay-Current header is false if the data may be stale, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -585,9 +585,9 @@ paths:
       tags: [servers]
       operationId: removeServer
       x-role: admin
-      summary: Take a node that runs no VMs out of the cluster for good
+      summary: Permanently remove a node that runs no VMs
       responses:
-        '200': {description: Stored by a majority, content: {application/json: {schema: {$ref: '#/components/schemas/Removal'}}}}
+        '200': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/Removal'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -601,9 +601,9 @@ paths:
       tags: [servers]
       operationId: forecastLoss
       x-role: viewer
-      summary: 'What would happen if this node died now, by the decisions that would be taken; nothing is done'
+      summary: 'Predict the effect of this node failing now, without changing anything'
       responses:
-        '200': {description: The forecast; the header Belay-Current is false when it rests on what the node last knew, content: {application/json: {schema: {$ref: '#/components/schemas/Forecast'}}}}
+        '200': {description: The prediction. The Belay-Current header is false if it may be based on stale data, content: {application/json: {schema: {$ref: '#/components/schemas/Forecast'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -614,7 +614,7 @@ paths:
       tags: [servers]
       operationId: showDrill
       x-role: viewer
-      summary: 'How the last drill of a server went, or how far it is, if this node has begun one since its start'
+      summary: 'Get the progress or result of a server''s last drill, if the responding node has run one since it started'
       responses:
         '200': {description: The drill, content: {application/json: {schema: {$ref: '#/components/schemas/Drill'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -625,14 +625,14 @@ paths:
       tags: [servers]
       operationId: beginDrill
       x-role: admin
-      summary: 'Cut a server off from all other nodes for a minute, if no VM would stay down'
+      summary: 'Start a drill that isolates a server for one minute, provided that no VM would stay down'
       description: >-
-        Its VMs go on on other servers as after a real failure. It ends by itself, also if nobody watches. Ask the same
-        node what came of it, which cannot be the server itself.
+        The server's VMs fail over as in a real failure. The drill ends automatically, even if the client disconnects.
+        Send the request to a node other than the server under test, and poll that same node for the result.
       parameters:
-        - {name: switchOff, in: query, description: 'true: its fence agent may switch it off for real, and you switch it on again', schema: {type: boolean, default: false}}
+        - {name: switchOff, in: query, description: Allow the fence agent to power off the server. You must power it on again yourself, schema: {type: boolean, default: false}}
       responses:
-        '202': {description: It has begun, content: {application/json: {schema: {$ref: '#/components/schemas/Drill'}}}}
+        '202': {description: The drill has started, content: {application/json: {schema: {$ref: '#/components/schemas/Drill'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -645,9 +645,9 @@ paths:
       tags: [servers]
       operationId: renewKey
       x-role: admin
-      summary: 'Let a node take another key for what it says to others; it does so within half a minute'
+      summary: Rotate a node's encryption key. Takes effect within 30 seconds
       responses:
-        '200': {description: 'Stored by a majority', content: {application/json: {schema: {$ref: '#/components/schemas/Encryption'}}}}
+        '200': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/Encryption'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -660,11 +660,11 @@ paths:
       tags: [servers]
       operationId: maintainServer
       x-role: operator
-      summary: Empty a server and give it no new VMs
+      summary: Put a server in maintenance mode and evacuate its VMs
       parameters:
-        - {name: restartVms, in: query, description: VMs that cannot move while they run are shut down and started elsewhere, schema: {type: boolean, default: false}}
+        - {name: restartVms, in: query, description: Restart VMs on another server if they cannot be live-migrated, schema: {type: boolean, default: false}}
       responses:
-        '202': {description: Stored by a majority; the cluster pursues it, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
+        '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -676,9 +676,9 @@ paths:
       tags: [servers]
       operationId: activateServer
       x-role: operator
-      summary: End its maintenance
+      summary: Take a server out of maintenance mode
       responses:
-        '202': {description: Stored by a majority, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
+        '202': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -690,9 +690,9 @@ paths:
       tags: [servers]
       operationId: releaseServer
       x-role: operator
-      summary: End its quarantine
+      summary: Release a server from quarantine
       responses:
-        '202': {description: Stored by a majority, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
+        '202': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -704,14 +704,14 @@ paths:
       tags: [servers]
       operationId: confirmServerOff
       x-role: admin
-      summary: 'Say, as a person, that a server is off'
+      summary: Manually confirm that a server is powered off
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/Confirmation'}}
           application/yaml: {schema: {$ref: '#/components/schemas/Confirmation'}}
       responses:
-        '202': {description: Stored by a majority; it is fenced, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
+        '202': {description: Committed. The server is fenced, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -727,9 +727,9 @@ paths:
       tags: [servers]
       operationId: readmitServer
       x-role: admin
-      summary: Let a node that lost its copy of the journal begin a new one
+      summary: Readmit a node that lost its copy of the cluster log
       responses:
-        '202': {description: The journal counts it again when it has caught up, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
+        '202': {description: The node votes again once it has caught up, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -741,9 +741,9 @@ paths:
       tags: [cluster]
       operationId: showOverview
       x-role: viewer
-      summary: 'The whole cluster in one short answer, as the page for people shows it'
+      summary: Get the cluster summary shown in the web console
       responses:
-        '200': {description: As this node knows it; the header Belay-Current is false when this is only what it last knew, content: {application/json: {schema: {$ref: '#/components/schemas/Overview'}}}}
+        '200': {description: This node's view. The Belay-Current header is false if the data may be stale, content: {application/json: {schema: {$ref: '#/components/schemas/Overview'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         default: {$ref: '#/components/responses/Failure'}
@@ -752,9 +752,9 @@ paths:
       tags: [cluster]
       operationId: listConcerns
       x-role: viewer
-      summary: 'Whether everything is all right and, if not, what to do: one entry for a cause'
+      summary: 'Get cluster health, with one problem and remedy per root cause'
       responses:
-        '200': {description: As this node knows it; the header Belay-Current is false when this is only what it last knew, content: {application/json: {schema: {$ref: '#/components/schemas/Status'}}}}
+        '200': {description: This node's view. The Belay-Current header is false if the data may be stale, content: {application/json: {schema: {$ref: '#/components/schemas/Status'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         default: {$ref: '#/components/responses/Failure'}
@@ -763,9 +763,9 @@ paths:
       tags: [cluster]
       operationId: followChanges
       x-role: viewer
-      summary: 'Server-sent events that say when to look again: four a second at most, and one every two seconds at least'
+      summary: 'Stream change notifications as server-sent events, at most four per second and at least one every two seconds'
       responses:
-        '200': {description: 'The data of each event is an object with changes, a number, and current; whenever it differs from the last one, something has changed', content: {text/event-stream: {schema: {type: string}}}}
+        '200': {description: Each event is an object with the counter changes and the flag current. Reload your data when it differs from the previous event, content: {text/event-stream: {schema: {type: string}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '406': {$ref: '#/components/responses/NotAcceptable'}
@@ -775,7 +775,7 @@ paths:
       tags: [cluster]
       operationId: showDrills
       x-role: viewer
-      summary: 'When Belay begins drills by itself, and how the last one of each server went'
+      summary: Get the drill schedule and each server's latest result
       responses:
         '200': {description: The drills, content: {application/json: {schema: {$ref: '#/components/schemas/DrillPlan'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -785,7 +785,7 @@ paths:
       tags: [cluster]
       operationId: planDrills
       x-role: admin
-      summary: 'Let each server have a drill once a month, on a day of its own'
+      summary: 'Schedule a monthly drill for each server, each on a different day'
       requestBody:
         required: true
         content:
@@ -805,7 +805,7 @@ paths:
       tags: [cluster]
       operationId: endDrills
       x-role: admin
-      summary: Begin no more drills
+      summary: Remove the drill schedule
       responses:
         '200': {description: The drills, content: {application/json: {schema: {$ref: '#/components/schemas/DrillPlan'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -818,9 +818,9 @@ paths:
       tags: [cluster]
       operationId: testAlerts
       x-role: operator
-      summary: Send a test to everybody whom this node would alert
+      summary: Send a test alert to all recipients configured on this node
       responses:
-        '200': {description: 'What became of it, for each way', content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Delivery'}}}}}
+        '200': {description: The delivery result for each channel, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Delivery'}}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         default: {$ref: '#/components/responses/Failure'}
@@ -829,9 +829,9 @@ paths:
       tags: [access]
       operationId: showSession
       x-role: viewer
-      summary: 'Who you are here, and what you may do'
+      summary: Get the current user and permissions
       responses:
-        '200': {description: Yourself, content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}}
+        '200': {description: The current session, content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         default: {$ref: '#/components/responses/Failure'}
@@ -839,14 +839,14 @@ paths:
       tags: [access]
       operationId: openSession
       x-role: anybody
-      summary: 'Log in: with a name and a password, with an invitation and a new password, or without a body with the token in the header Authorization'
+      summary: 'Log in with a username and password, an invitation code and new password, or a token in the Authorization header and no body'
       requestBody:
         required: false
         content:
           application/json: {schema: {$ref: '#/components/schemas/Login'}}
           application/yaml: {schema: {$ref: '#/components/schemas/Login'}}
       responses:
-        '200': {description: 'The word that lets you in from now on is in Set-Cookie, unless nobody has to log in here. Programs may send it as a token', content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}}
+        '200': {description: 'Set-Cookie contains the session token, unless this node requires no login. Clients may also send it as a bearer token', content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '409': {$ref: '#/components/responses/Conflict'}
@@ -859,9 +859,9 @@ paths:
       tags: [access]
       operationId: closeSession
       x-role: viewer
-      summary: End the login by which this request is let in
+      summary: Log out
       responses:
-        '200': {description: It is worth nothing any more, content: {application/json: {schema: {$ref: '#/components/schemas/Closed'}}}}
+        '200': {description: The session is revoked, content: {application/json: {schema: {$ref: '#/components/schemas/Closed'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -871,9 +871,9 @@ paths:
       tags: [access]
       operationId: listUsers
       x-role: admin
-      summary: People with an account
+      summary: List users
       responses:
-        '200': {description: All of them, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/User'}}}}}
+        '200': {description: The full list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/User'}}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         default: {$ref: '#/components/responses/Failure'}
@@ -881,14 +881,14 @@ paths:
       tags: [access]
       operationId: addUser
       x-role: admin
-      summary: Let a person in
+      summary: Invite a user
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/NewUser'}}
           application/yaml: {schema: {$ref: '#/components/schemas/NewUser'}}
       responses:
-        '201': {description: The word with which they choose a password, content: {application/json: {schema: {$ref: '#/components/schemas/Invitation'}}}}
+        '201': {description: The invitation code that the user needs to set a password, content: {application/json: {schema: {$ref: '#/components/schemas/Invitation'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '409': {$ref: '#/components/responses/Conflict'}
@@ -903,9 +903,9 @@ paths:
       tags: [access]
       operationId: removeUser
       x-role: admin
-      summary: 'Take a person''s account away, and all their logins'
+      summary: Remove a user and revoke their sessions
       responses:
-        '200': {description: Stored by a majority, content: {application/json: {schema: {$ref: '#/components/schemas/Removed'}}}}
+        '200': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/Removed'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -916,9 +916,9 @@ paths:
       tags: [access]
       operationId: listTokens
       x-role: admin
-      summary: 'Tokens of programs, without the words themselves'
+      summary: 'List API tokens, without their secrets'
       responses:
-        '200': {description: All of them, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Token'}}}}}
+        '200': {description: The full list, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Token'}}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         default: {$ref: '#/components/responses/Failure'}
@@ -926,14 +926,14 @@ paths:
       tags: [access]
       operationId: issueToken
       x-role: admin
-      summary: Let a program in for a while
+      summary: Create an API token with an expiry date
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/TokenWish'}}
           application/yaml: {schema: {$ref: '#/components/schemas/TokenWish'}}
       responses:
-        '201': {description: The token; it is shown only here, content: {application/json: {schema: {$ref: '#/components/schemas/NewToken'}}}}
+        '201': {description: The token. It is shown only once, content: {application/json: {schema: {$ref: '#/components/schemas/NewToken'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '409': {$ref: '#/components/responses/Conflict'}
@@ -948,9 +948,9 @@ paths:
       tags: [access]
       operationId: removeToken
       x-role: admin
-      summary: Take a token back
+      summary: Revoke an API token
       responses:
-        '200': {description: Stored by a majority, content: {application/json: {schema: {$ref: '#/components/schemas/Removed'}}}}
+        '200': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/Removed'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -961,9 +961,9 @@ paths:
       tags: [cluster]
       operationId: showDisarming
       x-role: viewer
-      summary: Whether automatic moves are stopped
+      summary: Check whether automatic failover is disarmed
       responses:
-        '200': {description: As this node knows it, content: {application/json: {schema: {$ref: '#/components/schemas/Disarming'}}}}
+        '200': {description: This node's view, content: {application/json: {schema: {$ref: '#/components/schemas/Disarming'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         default: {$ref: '#/components/responses/Failure'}
@@ -971,14 +971,14 @@ paths:
       tags: [cluster]
       operationId: disarm
       x-role: operator
-      summary: Stop automatic moves for a while
+      summary: Temporarily disarm automatic failover
       requestBody:
         required: true
         content:
           application/json: {schema: {$ref: '#/components/schemas/Disarm'}}
           application/yaml: {schema: {$ref: '#/components/schemas/Disarm'}}
       responses:
-        '200': {description: Stored by a majority, content: {application/json: {schema: {$ref: '#/components/schemas/Disarming'}}}}
+        '200': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/Disarming'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '413': {$ref: '#/components/responses/TooLarge'}
@@ -991,9 +991,9 @@ paths:
       tags: [cluster]
       operationId: arm
       x-role: operator
-      summary: Start automatic moves again
+      summary: Re-arm automatic failover
       responses:
-        '200': {description: Stored by a majority, content: {application/json: {schema: {$ref: '#/components/schemas/Disarming'}}}}
+        '200': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/Disarming'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -1003,9 +1003,9 @@ paths:
       tags: [cluster]
       operationId: showVersions
       x-role: viewer
-      summary: 'Which versions the cluster and its nodes have, as this node sees them'
+      summary: Get the cluster version and each node's release
       responses:
-        '200': {description: 'Nodes that are away understand nothing', content: {application/json: {schema: {$ref: '#/components/schemas/Versions'}}}}
+        '200': {description: The versions. Unreachable nodes have an empty list of supported versions, content: {application/json: {schema: {$ref: '#/components/schemas/Versions'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         default: {$ref: '#/components/responses/Failure'}
@@ -1014,9 +1014,9 @@ paths:
       tags: [cluster]
       operationId: finishUpdate
       x-role: admin
-      summary: 'Give the cluster its next version now, if all nodes are up with it: no node can go back then'
+      summary: 'Raise the cluster version now. All nodes must be up and updated, and rollback is no longer possible'
       responses:
-        '200': {description: Stored by a majority, content: {application/json: {schema: {$ref: '#/components/schemas/Versions'}}}}
+        '200': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/Versions'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '409': {$ref: '#/components/responses/Conflict'}
@@ -1027,9 +1027,9 @@ paths:
       tags: [cluster]
       operationId: showEncryption
       x-role: viewer
-      summary: 'Whether nodes speak encrypted to each other, and by which keys'
+      summary: Get the status of cluster traffic encryption and the public keys
       responses:
-        '200': {description: As this node knows it, content: {application/json: {schema: {$ref: '#/components/schemas/Encryption'}}}}
+        '200': {description: This node's view, content: {application/json: {schema: {$ref: '#/components/schemas/Encryption'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         default: {$ref: '#/components/responses/Failure'}
@@ -1037,9 +1037,9 @@ paths:
       tags: [cluster]
       operationId: encrypt
       x-role: admin
-      summary: 'Let nodes speak encrypted to each other from now on, one after the other'
+      summary: 'Enable cluster traffic encryption, one node at a time'
       responses:
-        '200': {description: 'Stored by a majority; the nodes follow within seconds', content: {application/json: {schema: {$ref: '#/components/schemas/Encryption'}}}}
+        '200': {description: Committed. Nodes apply the change within seconds, content: {application/json: {schema: {$ref: '#/components/schemas/Encryption'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '409': {$ref: '#/components/responses/Conflict'}
@@ -1049,11 +1049,11 @@ paths:
       tags: [cluster]
       operationId: endEncryption
       x-role: admin
-      summary: Let nodes speak readably again
+      summary: Disable cluster traffic encryption
       parameters:
-        - {name: lostKey, in: query, description: 'a node that is off and has lost its data folder: others would speak to it by a key that it does not have', schema: {type: string}}
+        - {name: lostKey, in: query, description: 'An offline node that lost its data directory, and with it the key that other nodes still expect', schema: {type: string}}
       responses:
-        '200': {description: 'Stored by a majority; the nodes follow within seconds', content: {application/json: {schema: {$ref: '#/components/schemas/Encryption'}}}}
+        '200': {description: Committed. Nodes apply the change within seconds, content: {application/json: {schema: {$ref: '#/components/schemas/Encryption'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -1065,14 +1065,14 @@ paths:
       tags: [cluster]
       operationId: listEvents
       x-role: viewer
-      summary: 'All that was ever decided, in one order that is the same on every node, in pages'
+      summary: 'List cluster events in pages, in the same order on every node'
       parameters:
-        - {name: from, in: query, description: the first offset wanted, schema: {type: integer, format: int64, minimum: 1, default: 1}}
-        - {name: max, in: query, description: so many at most, schema: {type: integer, format: int32, minimum: 1, maximum: 1000, default: 100}}
-        - {name: name, in: query, description: only what happened to the VM or server of this name, schema: {type: string}}
-        - {name: by, in: query, description: 'only the requests of this user or token: events of the type Asked', schema: {type: string}}
+        - {name: from, in: query, description: The first offset to return, schema: {type: integer, format: int64, minimum: 1, default: 1}}
+        - {name: max, in: query, description: Maximum number of events, schema: {type: integer, format: int32, minimum: 1, maximum: 1000, default: 100}}
+        - {name: name, in: query, description: Only events for the VM or server with this name, schema: {type: string}}
+        - {name: by, in: query, description: Only requests by this user or token (events of type Asked), schema: {type: string}}
       responses:
-        '200': {description: A page; go on with from=next, content: {application/json: {schema: {$ref: '#/components/schemas/Events'}}}}
+        '200': {description: One page. Continue with from=next, content: {application/json: {schema: {$ref: '#/components/schemas/Events'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -1082,12 +1082,12 @@ paths:
       tags: [cluster]
       operationId: streamEvents
       x-role: viewer
-      summary: 'The same as server-sent events, for ever; id is the offset, data an event'
+      summary: 'Stream cluster events as server-sent events, with the offset as id'
       parameters:
-        - {name: from, in: query, description: 'the first offset wanted; left out: what happens next', schema: {type: integer, format: int64, minimum: 1}}
-        - {name: name, in: query, description: only what happened to the VM or server of this name, schema: {type: string}}
-        - {name: by, in: query, description: 'only the requests of this user or token: events of the type Asked', schema: {type: string}}
-        - {name: Last-Event-ID, in: header, description: the last id that was read; wins over from, schema: {type: integer, format: int64}}
+        - {name: from, in: query, description: The first offset to return. Defaults to new events only, schema: {type: integer, format: int64, minimum: 1}}
+        - {name: name, in: query, description: Only events for the VM or server with this name, schema: {type: string}}
+        - {name: by, in: query, description: Only requests by this user or token (events of type Asked), schema: {type: string}}
+        - {name: Last-Event-ID, in: header, description: The last ID received. Overrides from, schema: {type: integer, format: int64}}
       responses:
         '200': {description: Events as they happen, content: {text/event-stream: {schema: {type: string}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -1100,9 +1100,9 @@ paths:
       security: [{}]
       operationId: live
       x-role: anybody
-      summary: This process answers
+      summary: Liveness check
       responses:
-        '200': {description: It does, content: {application/json: {schema: {$ref: '#/components/schemas/Live'}}}}
+        '200': {description: The process is responding, content: {application/json: {schema: {$ref: '#/components/schemas/Live'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         default: {$ref: '#/components/responses/Failure'}
   /health/ready:
@@ -1111,9 +1111,9 @@ paths:
       security: [{}]
       operationId: ready
       x-role: anybody
-      summary: 'This node can do its work; to whom it does not know it answers with the field ready alone'
+      summary: Readiness check. Unauthenticated clients receive only the ready field
       responses:
-        '200': {description: It can, content: {application/json: {schema: {$ref: '#/components/schemas/Readiness'}}}}
+        '200': {description: The node is ready, content: {application/json: {schema: {$ref: '#/components/schemas/Readiness'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
@@ -1122,7 +1122,7 @@ paths:
       tags: [node]
       operationId: metrics
       x-role: viewer
-      summary: 'What this node measures, for Prometheus'
+      summary: Get Prometheus metrics
       responses:
         '200': {description: Metrics, content: {text/plain: {schema: {type: string}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -1141,45 +1141,45 @@ paths:
         default: {$ref: '#/components/responses/Failure'}
 components:
   securitySchemes:
-    token: {type: http, scheme: bearer, description: "a login, a token of belay token create, or what stands in the file that belay.http.token-file names on the node"}
+    token: {type: http, scheme: bearer, description: 'A session token, a token from belay token create, or the contents of the node''s belay.http.token-file'}
   parameters:
-    vm: {name: name, in: path, required: true, description: the VM's name, schema: {$ref: '#/components/schemas/VmName'}}
-    account: {name: name, in: path, required: true, description: that of a user or token, schema: {type: string}}
-    server: {name: name, in: path, required: true, description: the node's name, schema: {type: string}}
-    image: {name: name, in: path, required: true, description: the image's name, schema: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,59}$'}}
+    vm: {name: name, in: path, required: true, description: The VM name, schema: {$ref: '#/components/schemas/VmName'}}
+    account: {name: name, in: path, required: true, description: The user or token name, schema: {type: string}}
+    server: {name: name, in: path, required: true, description: The node name, schema: {type: string}}
+    image: {name: name, in: path, required: true, description: The image name, schema: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,59}$'}}
   responses:
     BadRequest:
-      description: 'The problem is one of invalid-parameter, malformed-body'
+      description: 'Problem types: invalid-parameter, malformed-body'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Unauthorized:
-      description: The problem is unauthorized
+      description: 'Problem type: unauthorized'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     NotFound:
-      description: 'The problem is one of vm-not-found, server-not-found, disk-not-found, image-not-found, account-not-found'
+      description: 'Problem types: vm-not-found, server-not-found, disk-not-found, image-not-found, account-not-found'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     NotAcceptable:
-      description: The problem is not-acceptable
+      description: 'Problem type: not-acceptable'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Conflict:
-      description: 'The problem is one of name-taken, too-many-vms, conflict'
+      description: 'Problem types: name-taken, too-many-vms, conflict'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     NoWebSocket:
-      description: 'The problem is upgrade-required: only a WebSocket works here'
+      description: 'Problem type: upgrade-required. This endpoint requires a WebSocket'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     TooLarge:
-      description: The problem is body-too-large
+      description: 'Problem type: body-too-large'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     UnsupportedMediaType:
-      description: The problem is unsupported-media-type
+      description: 'Problem type: unsupported-media-type'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Unprocessable:
-      description: 'The problem is one of invalid-spec, no-server-fits, unsupported, invalid-body'
+      description: 'Problem types: invalid-spec, no-server-fits, unsupported, invalid-body'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Unavailable:
-      description: 'The problem is one of outcome-unknown, not-answering, not-ready'
+      description: 'Problem types: outcome-unknown, not-answering, not-ready'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Failure:
-      description: 'What may happen to any request: malformed-request, foreign-page, forbidden, slow-body, too-many-requests, internal'
+      description: 'Problem types that any request can return: malformed-request, foreign-page, forbidden, slow-body, too-many-requests, internal'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
   schemas:
     VmName:
@@ -1194,32 +1194,32 @@ components:
         - $ref: '#/components/schemas/VM'
         - {type: array, items: {$ref: '#/components/schemas/VM'}}
     Size:
-      description: 'In MiB, or with a unit: 2G is 2048. Memory has 16 to 4194304 MiB, a disk at most 67108864'
+      description: 'A size in MiB, or with a unit (2G is 2048). Memory ranges from 16 to 4194304 MiB, and disks up to 67108864 MiB'
       oneOf:
         - {type: integer, format: int32, minimum: 0}
         - {type: string, pattern: '^ *[0-9]+(\.[0-9]{1,2})? ?([KMGTkmgt][Ii]?[Bb]?)? *$'}
     Specification:
       type: object
-      description: What a VM shall be. Words may be written in any case.
+      description: A VM definition. Enumerated values are case-insensitive.
       required: [name, memoryMiB]
       properties:
         name: {$ref: '#/components/schemas/VmName'}
         memoryMiB: {$ref: '#/components/schemas/Size'}
-        cpus: {type: integer, format: int32, minimum: 1, maximum: 64, description: 1 when left out}
-        level: {type: string, description: restart (when left out) or system}
-        latencyBudgetMillis: {type: integer, format: int32, minimum: 50, maximum: 10000, description: 'how long what it says may be held back at level system; left out: as its servers are configured'}
-        onPowerOff: {type: string, description: 'what follows when its guest switches itself off: stop (when left out) or restart'}
-        shutdownSeconds: {type: integer, format: int32, minimum: 1, maximum: 86400, description: 'how long a guest that is asked to switch itself off may take before it is killed; 600 when left out'}
-        guestAgent: {type: boolean, description: 'whether the guest gets the device for qemu-guest-agent, by which Belay keeps its clock right, freezes its file systems for a backup, shuts it down and learns its addresses; false when left out'}
-        screen: {type: boolean, description: 'whether the guest gets a graphics card, a keyboard and a mouse; true for a new VM when left out'}
-        system: {type: string, description: 'linux (when left out) or windows, which wants another clock and another processor'}
+        cpus: {type: integer, format: int32, minimum: 1, maximum: 64, description: Defaults to 1}
+        level: {type: string, description: 'restart (default), component or system'}
+        latencyBudgetMillis: {type: integer, format: int32, minimum: 50, maximum: 10000, description: How long outgoing packets may be held at level system. Defaults to the server setting}
+        onPowerOff: {type: string, description: 'What to do when the guest powers itself off: stop (default) or restart'}
+        shutdownSeconds: {type: integer, format: int32, minimum: 1, maximum: 86400, description: How long to wait for a clean shutdown before powering off the VM. Defaults to 600}
+        guestAgent: {type: boolean, description: 'Add the qemu-guest-agent device, which Belay uses to set the clock, freeze file systems for backups, shut down the guest and read its IP addresses. Defaults to false'}
+        screen: {type: boolean, description: 'Add a display adapter, keyboard and mouse. Defaults to true for new VMs'}
+        system: {type: string, description: 'Guest OS type: linux (default), or windows, which uses different clock and CPU settings'}
         cdroms: {type: array, items: {$ref: '#/components/schemas/CdromWish'}}
-        firmware: {type: string, description: 'what boots it: bios (when left out), uefi, or uefi-secure, which is UEFI with Secure Boot and not for level system'}
+        firmware: {type: string, description: 'bios (default), uefi, or uefi-secure (UEFI with Secure Boot, not supported at level system)'}
         cloudInit: {$ref: '#/components/schemas/CloudInitWish'}
-        secureBoot2023: {type: boolean, description: 'true: each start adds Microsoft''s 2023 Secure Boot certificates if they are missing'}
-        priority: {type: integer, format: int32, minimum: 0, maximum: 1000, description: '100 when left out; the higher comes first when there is not room for all, or many start'}
+        secureBoot2023: {type: boolean, description: Add Microsoft's 2023 Secure Boot certificates at each start if they are missing}
+        priority: {type: integer, format: int32, minimum: 0, maximum: 1000, description: VMs with a higher priority go first when capacity is low or many VMs are starting. Defaults to 100}
         placement: {$ref: '#/components/schemas/Placement'}
-        kernel: {type: string, description: boot a Linux kernel directly; needs initrd. Without it the VM boots from its first disk}
+        kernel: {type: string, description: 'A Linux kernel to boot directly. Requires initrd. If omitted, the VM boots from its first disk'}
         initrd: {type: string}
         commandLine: {type: string}
         disks: {type: array, items: {$ref: '#/components/schemas/DiskWish'}}
@@ -1228,39 +1228,39 @@ components:
       type: object
       required: [name, kind]
       properties:
-        name: {type: string, description: unique in the VM}
+        name: {type: string, description: Unique within the VM}
         kind: {type: string, description: 'shared, ephemeral, local or mirrored'}
-        path: {type: string, description: 'absolute, on the server'}
-        image: {type: string, description: 'another word for path; or, for an ephemeral or mirrored disk, the name of an image of the cluster'}
-        format: {type: string, description: 'raw or qcow2; left out: a server looks, and what it finds stays'}
-        sizeMiB: {allOf: [{$ref: '#/components/schemas/Size'}], description: 'of an ephemeral or mirrored disk; beside an image: at least as large'}
-        readOnly: {type: boolean, default: false, description: 'of a shared or local disk: several VMs may have it'}
-        bus: {type: string, description: 'virtio (when left out), or sata for guests that do not know virtio; flash is only for the disk that Belay adds for Secure Boot'}
+        path: {type: string, description: An absolute path on the server}
+        image: {type: string, description: 'An alias for path or, for an ephemeral or mirrored disk, the name of a cluster image'}
+        format: {type: string, description: 'raw or qcow2. If omitted, the format is detected once and stored'}
+        sizeMiB: {allOf: [{$ref: '#/components/schemas/Size'}], description: Size of an ephemeral or mirrored disk. Must not be smaller than its image}
+        readOnly: {type: boolean, default: false, description: For shared and local disks. Several VMs can use the same read-only disk}
+        bus: {type: string, description: 'virtio (default), or sata for guests without virtio drivers. flash is reserved for the disk that Belay adds for Secure Boot'}
     Delivery:
       type: object
       required: [way, fault, said]
       properties:
-        way: {type: string, enum: [command, webhook, mail, heartbeat], description: 'mail has an entry for each address'}
-        fault: {type: string, description: 'why it did not arrive; empty: it did, as far as can be seen'}
-        said: {type: string, description: 'what the mail server answered, after the address; else empty'}
+        way: {type: string, enum: [command, webhook, mail, heartbeat], description: The channel. Email has one entry per recipient}
+        fault: {type: string, description: 'The delivery error, or empty if none was detected'}
+        said: {type: string, description: 'For email, the recipient followed by the mail server''s response. Otherwise empty'}
     Image:
       type: object
       required: [name, medium, sizeMiB, bytes, sha256, servers, lacking, vms]
       properties:
         name: {type: string}
-        medium: {type: boolean, description: whether it is for CD drives}
-        sizeMiB: {type: integer, format: int32, description: as large is a disk that begins as it}
-        bytes: {type: integer, format: int64, description: so much room it takes on each server}
+        medium: {type: boolean, description: Whether the image is an ISO}
+        sizeMiB: {type: integer, format: int32, description: Size of a disk created from this image}
+        bytes: {type: integer, format: int64, description: Space used on each server}
         sha256: {type: string}
-        servers: {type: array, items: {type: string}, description: those that answer and have it whole}
+        servers: {type: array, items: {type: string}, description: Reachable servers that have a complete copy}
         lacking: {type: array, items: {$ref: '#/components/schemas/LackingServer'}}
-        vms: {type: array, items: {type: string}, description: those that name it}
+        vms: {type: array, items: {type: string}, description: VMs that use the image}
     LackingServer:
       type: object
       required: [server, why]
       properties:
-        server: {type: string, description: 'one that answers, and has not all of it'}
-        why: {type: string, description: for people}
+        server: {type: string, description: A reachable server without a complete copy}
+        why: {type: string, description: A human-readable explanation}
     RemovedImage:
       type: object
       required: [name]
@@ -1279,21 +1279,21 @@ components:
       properties:
         done: {type: boolean}
         percent: {type: integer, format: int32}
-        warning: {type: string, description: 'what a VM needs to boot from it'}
-        error: {type: string, description: 'why there is no image; nothing of it is left'}
-        server: {type: string, description: the one that has it}
+        warning: {type: string, description: Settings that a VM needs to boot from this image}
+        error: {type: string, description: Why the import failed. Partial files are removed}
+        server: {type: string, description: The server that stores the image}
         name: {type: string}
     DailyBackup:
       type: object
       required: [to]
       properties:
-        to: {type: string, description: 'a folder that is there on the VM''s servers; each backup is a new folder in it'}
-        keep: {type: integer, format: int32, minimum: 1, maximum: 10000, description: 'how many scheduled backups to keep; left out: all'}
-        at: {type: string, default: '03:00', description: the time of day}
-        zone: {type: string, default: UTC, description: 'where it is that time, like Europe/Berlin'}
+        to: {type: string, description: An existing directory on the VM's servers. Each backup is created in a new subdirectory}
+        keep: {type: integer, format: int32, minimum: 1, maximum: 10000, description: Number of scheduled backups to keep. Defaults to all}
+        at: {type: string, default: '03:00', description: Time of day}
+        zone: {type: string, default: UTC, description: 'Time zone, such as Europe/Berlin'}
     BackupPlan:
       type: object
-      description: 'to, keep, at and zone are those of DailyBackup'
+      description: 'For to, keep, at and zone, see DailyBackup'
       required: [vm, to, keep, at, zone, next, saved, failed]
       properties:
         vm: {$ref: '#/components/schemas/VmName'}
@@ -1301,9 +1301,9 @@ components:
         keep: {type: integer, format: int32, nullable: true}
         at: {type: string}
         zone: {type: string}
-        next: {type: string, format: date-time, description: 'when Belay tries next; in the past while that backup is made, or waits'}
-        saved: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'the newest whole backup of this plan; null: there is none yet'}
-        failed: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'the last try, if it failed'}
+        next: {type: string, format: date-time, description: Time of the next attempt. In the past while that backup is running or queued}
+        saved: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest complete scheduled backup, or null if there is none yet'}
+        failed: {allOf: [{$ref: '#/components/schemas/BackupTry'}], description: 'The latest attempt, if it failed'}
     BackupTry:
       type: object
       nullable: true
@@ -1311,64 +1311,64 @@ components:
       properties:
         began: {type: string, format: date-time}
         ended: {type: string, format: date-time}
-        folder: {type: string, nullable: true, description: 'has the backup; null: it failed'}
-        remark: {type: string, description: 'for people: why it failed; or which server made it, and what it lacks'}
+        folder: {type: string, nullable: true, description: 'The backup directory, or null if the backup failed'}
+        remark: {type: string, description: 'Human-readable details: the error, or the server that made the backup and any warnings'}
     BackupStep:
       type: object
       required: [done]
       properties:
         done: {type: boolean}
-        percent: {type: integer, format: int32, description: so much is saved}
-        warning: {type: string, description: 'what the backup lacks, though it is whole'}
-        error: {type: string, description: 'why there is no backup; nothing of it is left'}
-        server: {type: string, description: the one that has the folder}
+        percent: {type: integer, format: int32, description: Progress}
+        warning: {type: string, description: A caveat about an otherwise complete backup}
+        error: {type: string, description: Why the backup failed. Partial files are removed}
+        server: {type: string, description: The server that wrote the backup}
         folder: {type: string}
-        mountPoint: {type: string, description: where the file system that holds the backup is mounted}
-        fileSystem: {type: string, description: its type and source}
-        removed: {type: array, items: {type: string}, description: names of the older backups that were removed}
+        mountPoint: {type: string, description: Mount point of the file system that holds the backup}
+        fileSystem: {type: string, description: Type and source of that file system}
+        removed: {type: array, items: {type: string}, description: Names of the older backups that were removed}
     CloudInitWish:
       type: object
-      description: 'What the program cloud-init does at the guest''s first start; 16 KiB at most'
+      description: 'cloud-init configuration for the first boot, up to 16 KiB'
       properties:
-        hostname: {type: string, description: 'the VM''s name when left out'}
-        sshKeys: {type: array, items: {type: string}, description: 'public keys that may log in'}
-        userData: {type: string, description: 'in cloud-init''s own words, beginning with #cloud-config, or a script'}
-        instance: {type: string, description: 'what cloud-init knows the guest by: it does all this once for each. The VM''s name when left out'}
-        address: {type: string, description: 'a static address for the first NIC, like 192.0.2.7/24'}
+        hostname: {type: string, description: Defaults to the VM name}
+        sshKeys: {type: array, items: {type: string}, description: Authorized SSH public keys}
+        userData: {type: string, description: 'cloud-init user data: a #cloud-config document or a script'}
+        instance: {type: string, description: The instance ID. cloud-init applies this configuration once per ID. Defaults to the VM name}
+        address: {type: string, description: 'A static IP address for the first NIC, such as 192.0.2.7/24'}
         gateway: {type: string}
         dns: {type: array, items: {type: string}}
-        networkConfig: {type: string, description: 'instead of address: cloud-init''s network configuration, version 1 or 2'}
-        refreshNetwork: {type: boolean, description: 'configure the network at every boot; the default for new VMs'}
+        networkConfig: {type: string, description: 'cloud-init network configuration, version 1 or 2, as an alternative to address'}
+        refreshNetwork: {type: boolean, description: Configure the network at every boot. Enabled by default for new VMs}
     Medium:
       type: object
       required: [image]
       properties:
-        image: {type: string, description: 'an absolute path, the same on each server, or the name of an image of the cluster'}
+        image: {type: string, description: 'A cluster image name, or an absolute path that is the same on every server'}
     CdromWish:
       type: object
       required: [name]
       properties:
-        name: {type: string, description: unique among the drives}
-        image: {type: string, description: 'an absolute path, the same on each server, or the name of an image of the cluster; left out: the drive is empty'}
+        name: {type: string, description: Unique among the VM's CD drives}
+        image: {type: string, description: 'A cluster image name, or an absolute path that is the same on every server. Omit it for an empty drive'}
     NicWish:
       type: object
       required: [bridge]
       properties:
-        bridge: {type: string, description: a bridge on the server}
-        mac: {type: string, description: made from the VM's name when left out}
-        address: {type: string, description: 'shown, not configured'}
-        model: {type: string, description: 'virtio (when left out), e1000e, e1000 or rtl8139'}
+        bridge: {type: string, description: A network bridge on the server}
+        mac: {type: string, description: Derived from the VM name by default}
+        address: {type: string, description: For display only. It is not configured in the guest}
+        model: {type: string, description: 'virtio (default), e1000e, e1000 or rtl8139'}
     Adjustment:
       type: object
-      description: What is left out stays as it is.
+      description: Omitted fields are left unchanged.
       properties:
         cpus: {type: integer, format: int32, minimum: 1, maximum: 64}
         memoryMiB: {$ref: '#/components/schemas/Size'}
-        priority: {type: integer, format: int32, minimum: 0, maximum: 1000, description: also while it runs}
-        secureBoot2023: {type: boolean, description: 'true: each start adds Microsoft''s 2023 Secure Boot certificates if they are missing'}
+        priority: {type: integer, format: int32, minimum: 0, maximum: 1000, description: Can be changed while the VM is running}
+        secureBoot2023: {type: boolean, description: Add Microsoft's 2023 Secure Boot certificates at each start if they are missing}
         disks:
           type: array
-          description: new sizes of disks, which never get smaller
+          description: New disk sizes. Disks cannot shrink
           items:
             type: object
             required: [name, sizeMiB]
@@ -1379,26 +1379,26 @@ components:
       type: object
       required: [confirm]
       properties:
-        confirm: {type: string, description: the server's name}
+        confirm: {type: string, description: The server name}
     Ticket:
       type: object
       required: [token, address, end]
       properties:
-        token: {type: string, description: 'for belay join, once'}
-        address: {type: string, description: where to join}
-        end: {type: string, format: date-time, description: the token is worth nothing from then on}
+        token: {type: string, description: A single-use token for belay join}
+        address: {type: string, description: The address to pass to belay join}
+        end: {type: string, format: date-time, description: When the token expires}
     Removal:
       type: object
       required: [name, nodes]
       properties:
         name: {type: string}
-        nodes: {type: array, items: {type: string}, description: those that are left}
+        nodes: {type: array, items: {type: string}, description: The remaining nodes}
     Disarm:
       type: object
       required: [forSeconds, reason]
       properties:
         forSeconds: {type: integer, format: int32, minimum: 1, maximum: 86400}
-        reason: {type: string, description: for your colleagues}
+        reason: {type: string, description: A note for other administrators}
         by: {type: string}
     VM:
       type: object
@@ -1406,22 +1406,22 @@ components:
       properties:
         name: {$ref: '#/components/schemas/VmName'}
         level: {type: string, enum: [RESTART, COMPONENT, SYSTEM, null], nullable: true}
-        desired: {type: string, enum: [RUNNING, STOPPED, null], nullable: true, description: what you asked for}
-        state: {type: string, description: 'Stopped, Waiting, Starting, Running, Raising, Lockstep, GoingSolo, Stopping, FailingOver or BackingOff; Absent after a deletion'}
-        protection: {type: string, enum: [SYNCING, UNPROTECTED, PROTECTED, DEGRADED], description: whether the next failure is covered}
-        primary: {type: string, nullable: true, description: the server that runs it}
-        secondary: {type: string, nullable: true, description: 'the server that runs it in lockstep or has a copy of its disks, or is being prepared for that'}
-        movingTo: {type: string, nullable: true, description: 'the server on which it is to go on, as somebody asked; null when it is not moved'}
-        progress: {allOf: [{$ref: '#/components/schemas/Progress'}], description: while Raising}
-        turn: {type: integer, format: int32, nullable: true, description: "while Starting, if it waits for its turn: its place in its server's queue, from 1"}
-        lockstep: {allOf: [{$ref: '#/components/schemas/Lockstep'}], description: 'while Lockstep, of one VM only: what it costs'}
-        epoch: {type: integer, format: int64, description: grows by one whenever the right to run the VM moves}
-        explanation: {type: string, description: 'where it stands, why, and what you can do; for a single VM also that its guest agent does not set its clock'}
-        trouble: {type: string, nullable: true, description: 'what is wrong with it or its guest, also while it runs, or why it ended; null: nothing'}
-        current: {type: boolean, nullable: true, description: 'of one VM: whether what decides for it said so. In a list false if its server does not answer, else null'}
+        desired: {type: string, enum: [RUNNING, STOPPED, null], nullable: true, description: The requested state}
+        state: {type: string, description: 'Stopped, Waiting, Starting, Running, Raising (syncing), Lockstep, GoingSolo (leaving lockstep), Stopping, FailingOver or BackingOff. Absent after deletion'}
+        protection: {type: string, enum: [SYNCING, UNPROTECTED, PROTECTED, DEGRADED], description: Whether the VM is protected against the next failure}
+        primary: {type: string, nullable: true, description: The server that runs the VM}
+        secondary: {type: string, nullable: true, description: 'The server that runs the lockstep secondary or holds the disk mirror, or is syncing to do so'}
+        movingTo: {type: string, nullable: true, description: 'The target of a requested live migration, or null'}
+        progress: {allOf: [{$ref: '#/components/schemas/Progress'}], description: 'Sync progress, in state Raising'}
+        turn: {type: integer, format: int32, nullable: true, description: 'Position in the server''s start queue, counted from 1, while the VM is queued in state Starting'}
+        lockstep: {allOf: [{$ref: '#/components/schemas/Lockstep'}], description: 'Checkpoint statistics, in state Lockstep. Not included in lists'}
+        epoch: {type: integer, format: int64, description: Increases by one each time the right to run the VM is reassigned}
+        explanation: {type: string, description: 'Human-readable status, cause and remedy. For a single VM, it also reports a guest agent that is not setting the clock'}
+        trouble: {type: string, nullable: true, description: 'A current problem with the VM or its guest, or the reason it exited. Null if there is none'}
+        current: {type: boolean, nullable: true, description: 'For a single VM, whether its coordinator confirmed this state. In a list, false if its server is not responding and otherwise null'}
         address: {type: string, nullable: true}
-        failovers: {type: integer, format: int32, description: 'how many it went through in its life, without planned moves'}
-        failures: {type: integer, format: int32, description: 'to run, in a row'}
+        failovers: {type: integer, format: int32, description: 'Total number of failovers, excluding planned migrations'}
+        failures: {type: integer, format: int32, description: Number of consecutive failures to run}
         deleting: {type: boolean}
         cpus: {type: integer, format: int32, nullable: true}
         memoryMiB: {type: integer, format: int32, nullable: true}
@@ -1430,19 +1430,19 @@ components:
         onPowerOff: {type: string, enum: [STOP, RESTART, null], nullable: true}
         shutdownSeconds: {type: integer, format: int32, nullable: true}
         guestAgent: {type: boolean, nullable: true}
-        screen: {type: boolean, nullable: true, description: 'null: it is older than screens are, and has none'}
+        screen: {type: boolean, nullable: true, description: 'Null for VMs created before screens were supported, which have no screen'}
         system: {type: string, enum: [LINUX, WINDOWS, null], nullable: true}
         cdroms: {type: array, items: {$ref: '#/components/schemas/Cdrom'}}
         firmware: {type: string, enum: [BIOS, UEFI, UEFI_SECURE, null], nullable: true}
         cloudInit: {allOf: [{$ref: '#/components/schemas/CloudInit'}]}
-        secureBoot2023: {type: boolean, description: 'true: each start adds Microsoft''s 2023 Secure Boot certificates if they are missing'}
+        secureBoot2023: {type: boolean, description: Add Microsoft's 2023 Secure Boot certificates at each start if they are missing}
         placement: {allOf: [{$ref: '#/components/schemas/Placement'}]}
         kernel: {type: string, nullable: true}
         initrd: {type: string, nullable: true}
         commandLine: {type: string, nullable: true}
         disks: {type: array, items: {$ref: '#/components/schemas/Disk'}}
         nics: {type: array, items: {$ref: '#/components/schemas/Nic'}}
-        warnings: {type: array, items: {type: string}, description: 'in the answer to its creation: what will harm it, on servers that it may run on or because another VM has its address, and the remedy; otherwise empty'}
+        warnings: {type: array, items: {type: string}, description: 'Problems found on eligible servers, and address conflicts with other VMs, each with a remedy. Empty except in the response to a create request'}
     CloudInit:
       type: object
       nullable: true
@@ -1464,14 +1464,14 @@ components:
       properties:
         stage: {type: string, enum: [DISKS, MEMORY, LOCKSTEP, MIRROR, MIGRATION]}
         percent: {type: integer, format: int32, minimum: 0, maximum: 100}
-        secondsLeft: {type: integer, format: int64, nullable: true, description: 'until it is over, at the pace so far; null: not known'}
+        secondsLeft: {type: integer, format: int64, nullable: true, description: 'Estimated time remaining, or null if unknown'}
     Placement:
       type: object
       nullable: true
-      description: Names of servers
+      description: 'Placement constraints, by server name'
       required: [only, prefer, avoid]
       properties:
-        only: {type: array, items: {type: string}, description: 'run on these only; empty: on any'}
+        only: {type: array, items: {type: string}, description: Run only on these servers. Empty means any server}
         prefer: {type: array, items: {type: string}}
         avoid: {type: array, items: {type: string}}
     Disk:
@@ -1482,24 +1482,24 @@ components:
         kind: {type: string, enum: [SHARED, EPHEMERAL, LOCAL, MIRRORED]}
         path: {type: string, nullable: true}
         format: {type: string, enum: [raw, qcow2]}
-        sizeMiB: {type: integer, format: int32, description: '0: as large as its file or image'}
-        readOnly: {type: boolean, description: the guest cannot write it}
-        bus: {type: string, enum: [VIRTIO, SATA, FLASH], description: 'FLASH: the disk uefi-variables, which Belay adds for Secure Boot'}
+        sizeMiB: {type: integer, format: int32, description: 0 means the size of the file or image}
+        readOnly: {type: boolean, description: Whether the disk is read-only for the guest}
+        bus: {type: string, enum: [VIRTIO, SATA, FLASH], description: FLASH is used for the uefi-variables disk that Belay adds for Secure Boot}
     Cdrom:
       type: object
       required: [name, image]
       properties:
         name: {type: string}
-        image: {type: string, nullable: true, description: 'null: the drive is empty'}
+        image: {type: string, nullable: true, description: Null if the drive is empty}
     DiskFiles:
       type: object
       required: [disks, silent]
       properties:
         disks: {type: array, items: {$ref: '#/components/schemas/DiskFile'}}
-        silent: {type: array, items: {type: string}, description: 'servers that did not answer: what they have is not in the list'}
+        silent: {type: array, items: {type: string}, description: Servers that did not respond. Their files are not listed}
     DiskFile:
       type: object
-      description: One server's file of a mirrored disk
+      description: One server's copy of a mirrored disk
       required: [server, vm, disk, path, sizeMiB, usedMiB, written, whole, newest, free, explanation]
       properties:
         server: {type: string}
@@ -1507,11 +1507,11 @@ components:
         disk: {type: string}
         path: {type: string}
         sizeMiB: {type: integer, format: int32}
-        usedMiB: {type: integer, format: int32, description: what it takes of the server's disk}
+        usedMiB: {type: integer, format: int32, description: Space used on the server}
         written: {type: string, format: date-time}
-        whole: {type: boolean, description: 'false: half a copy, or its newest bytes lie beside it'}
-        newest: {type: boolean, nullable: true, description: 'whether no other server has newer bytes of it; null: not known'}
-        free: {type: boolean, description: no VM has it or may need it}
+        whole: {type: boolean, description: False if the copy is incomplete or its latest writes are in a separate overlay file}
+        newest: {type: boolean, nullable: true, description: True if no other server has newer data. Null if unknown}
+        free: {type: boolean, description: True if no VM uses or may need the file}
         explanation: {type: string}
     Nic:
       type: object
@@ -1524,16 +1524,16 @@ components:
     Lockstep:
       type: object
       nullable: true
-      description: 'What lockstep costs: totals, and the last five seconds'
+      description: 'Lockstep overhead, in total and over the last five seconds'
       required: [vm, checkpoints, diverged, pausedMillis, sentBytes, perSecond, pauseMillis, longestPauseMillis, bytesPerCheckpoint, delayMillis, budgetMillis]
       properties:
         vm: {$ref: '#/components/schemas/VmName'}
         checkpoints: {type: integer, format: int64}
-        diverged: {type: integer, format: int64, description: those of them that came before their time}
+        diverged: {type: integer, format: int64, description: Checkpoints that were triggered early}
         pausedMillis: {type: integer, format: int64}
         sentBytes: {type: integer, format: int64, nullable: true}
         perSecond: {type: number}
-        pauseMillis: {type: integer, format: int64, description: median}
+        pauseMillis: {type: integer, format: int64, description: Median checkpoint pause}
         longestPauseMillis: {type: integer, format: int64}
         bytesPerCheckpoint: {type: integer, format: int64, nullable: true}
         delayMillis: {type: integer, format: int64}
@@ -1542,24 +1542,24 @@ components:
       type: object
       required: [number, cause, from, to, startedAt, endedAt, totalMs, steps, planned]
       properties:
-        number: {type: integer, format: int32, description: 'counts its failovers from 1; 0 of a planned move'}
+        number: {type: integer, format: int32, description: 'Sequence number of the failover, counted from 1. It is 0 for a planned migration'}
         cause: {type: string}
         from: {type: string}
         to: {type: string, nullable: true}
-        startedAt: {type: string, format: date-time, description: the first sign of the failure}
-        endedAt: {type: string, format: date-time, nullable: true, description: null while it goes on}
+        startedAt: {type: string, format: date-time, description: When the failure was first detected}
+        endedAt: {type: string, format: date-time, nullable: true, description: Null while in progress}
         totalMs: {type: integer, format: int64, nullable: true}
         steps: {type: array, items: {$ref: '#/components/schemas/Step'}}
-        planned: {type: boolean, description: 'nothing failed: it was switched over or left a server, and this counts for no failover'}
+        planned: {type: boolean, description: 'True for a switchover or migration, which does not count as a failover'}
     Step:
       type: object
       required: [at, afterMs, where, what, tookMs]
       properties:
-        at: {type: string, format: date-time, description: the wall clock of the node in where}
-        afterMs: {type: integer, format: int64, description: since the first sign}
+        at: {type: string, format: date-time, description: Wall-clock time on the node named in the where field}
+        afterMs: {type: integer, format: int64, description: Time since the failure was first detected}
         where: {type: string}
         what: {type: string}
-        tookMs: {type: integer, format: int64, nullable: true, description: null when it has no duration}
+        tookMs: {type: integer, format: int64, nullable: true, description: Null if the step has no duration}
     Node:
       type: object
       required: [name, role, state, reachable, address, api, voter, incarnation, memoryMiB, reservedMiB, freeMiB, qemu, machine, lockstep, vms, secondaries, maintenance, explanation, clockAheadSeconds, health, components, openToAll, cutOffFrom, needed]
@@ -1570,33 +1570,33 @@ components:
         reachable: {type: boolean}
         address: {type: string}
         api: {type: string}
-        voter: {type: boolean, description: whether it has a vote in the journal}
+        voter: {type: boolean, description: Whether the node counts toward quorum}
         incarnation: {type: integer, format: int64, nullable: true}
         memoryMiB: {type: integer, format: int32, nullable: true}
         reservedMiB: {type: integer, format: int32, nullable: true}
         freeMiB: {type: integer, format: int32, nullable: true}
-        qemu: {type: string, nullable: true, description: the version of its QEMU}
-        machine: {type: string, nullable: true, description: the machine type that a VM gets which starts there}
-        lockstep: {type: boolean, nullable: true, description: whether VMs may run in lockstep there}
-        vms: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: those that it runs}
-        secondaries: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: 'those whose second copy it has, or is getting'}
+        qemu: {type: string, nullable: true, description: The QEMU version}
+        machine: {type: string, nullable: true, description: The machine type given to VMs that start on this server}
+        lockstep: {type: boolean, nullable: true, description: Whether the server supports lockstep}
+        vms: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: VMs running on this server}
+        secondaries: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: 'VMs that have, or are syncing, a secondary or mirror on this server'}
         maintenance: {allOf: [{$ref: '#/components/schemas/Maintenance'}]}
         explanation: {type: string}
-        clockAheadSeconds: {type: integer, format: int64, nullable: true, description: 'how far its clock is ahead of that of the node that answers, negative when it is behind; null when they differ by less than 2 s, or it does not answer'}
-        health: {type: string, nullable: true, enum: [DEGRADED, FAILED, null], description: 'of its sickest part; null when none is known to be sick'}
-        components: {type: array, items: {$ref: '#/components/schemas/Component'}, description: 'how its parts are, as far as it has told'}
-        openToAll: {type: boolean, nullable: true, description: 'whether its API answers anybody who reaches it from another machine, without a token; null while it is not told'}
-        cutOffFrom: {type: array, items: {type: string}, description: 'nodes that it does not hear, or that do not hear it, though others hear both'}
-        needed: {type: boolean, description: 'whether all VMs stand still without it, as too few other voting nodes answer'}
+        clockAheadSeconds: {type: integer, format: int64, nullable: true, description: 'Clock offset from the responding node, negative if behind. Null if the offset is under 2 s or the node is unreachable'}
+        health: {type: string, nullable: true, enum: [DEGRADED, FAILED, null], description: 'Health of the worst component, or null if none is known to be unhealthy'}
+        components: {type: array, items: {$ref: '#/components/schemas/Component'}, description: 'Component health, as last reported'}
+        openToAll: {type: boolean, nullable: true, description: Whether the node's API accepts remote requests without a token. Null if not yet reported}
+        cutOffFrom: {type: array, items: {type: string}, description: 'Nodes that cannot communicate with this one in at least one direction, although other nodes can reach both'}
+        needed: {type: boolean, description: Whether losing this node would cost the cluster its quorum and pause all VMs}
     Component:
       type: object
-      description: A part of a server that may fail by itself
+      description: A part of a server that can fail independently
       required: [kind, name, health, why]
       properties:
         kind: {type: string, enum: [DISK, UPLINK, MEMORY, TEMPERATURE, DRIVE, PRESSURE]}
-        name: {type: string, description: 'tells it from others of its kind: the bridge of an uplink, say'}
+        name: {type: string, description: 'Distinguishes components of the same kind, such as the bridge of an uplink'}
         health: {type: string, enum: [HEALTHY, UNKNOWN, DEGRADED, FAILED]}
-        why: {type: string, description: 'what speaks against it; a healthy one may soon have no room left'}
+        why: {type: string, description: The reason for the health status. A healthy component may carry a low-space warning}
     Maintenance:
       type: object
       nullable: true
@@ -1605,36 +1605,36 @@ components:
         since: {type: string, format: date-time}
         restartVms: {type: boolean}
         empty: {type: boolean}
-        remaining: {type: array, items: {$ref: '#/components/schemas/Departure'}, description: 'what is still there, and what ended there and runs nowhere yet'}
-        unprotected: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: VMs that are on one server only because this one takes no second copy}
+        remaining: {type: array, items: {$ref: '#/components/schemas/Departure'}, description: 'VMs that are still on the server, or were stopped there and have not restarted yet'}
+        unprotected: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: VMs that have no mirror or secondary because this server is in maintenance mode}
     Departure:
       type: object
       required: [vm, moves, why]
       properties:
         vm: {$ref: '#/components/schemas/VmName'}
-        moves: {type: boolean, description: whether it goes by itself}
+        moves: {type: boolean, description: Whether the VM will leave the server automatically}
         why: {type: string}
     Overview:
       type: object
       required: [node, status, nodes, vms, lately]
       properties:
-        node: {type: string, description: the one that answers}
+        node: {type: string, description: The responding node}
         status: {$ref: '#/components/schemas/Status'}
         nodes: {type: array, items: {$ref: '#/components/schemas/NodeLine'}}
         vms: {type: array, items: {$ref: '#/components/schemas/VmLine'}}
-        lately: {type: array, items: {$ref: '#/components/schemas/Passage'}, description: 'the last failovers and planned moves of all VMs, the newest first'}
+        lately: {type: array, items: {$ref: '#/components/schemas/Passage'}, description: 'Recent failovers and migrations of all VMs, newest first'}
     NodeLine:
       type: object
       required: [name, role, state, api, memoryMiB, freeMiB, vms, ifItDies]
       properties:
         name: {type: string}
         role: {type: string, enum: [server, witness]}
-        state: {type: string, description: as in Node}
+        state: {type: string, description: See Node}
         api: {type: string}
         memoryMiB: {type: integer, format: int32, nullable: true}
         freeMiB: {type: integer, format: int32, nullable: true}
-        vms: {type: integer, format: int32, description: how many run there}
-        ifItDies: {type: string, nullable: true, description: 'what would follow, in a few words; null for a witness, for a server that does not answer, and in a cluster of more than eight servers'}
+        vms: {type: integer, format: int32, description: Number of running VMs}
+        ifItDies: {type: string, nullable: true, description: 'A short prediction of what happens if this server fails. Null for witnesses, for unreachable servers, and in clusters with more than eight servers'}
     VmLine:
       type: object
       required: [name, level, condition, primary, secondary, lockstep, percent]
@@ -1642,45 +1642,45 @@ components:
         name: {$ref: '#/components/schemas/VmName'}
         level: {type: string, enum: [RESTART, COMPONENT, SYSTEM]}
         condition: {type: string, enum: ['OFF', STOPPING, REBOOTING, DOWN, PERHAPS_DOWN, STARTING, UNPROTECTED, SYNCING, PROTECTED]}
-        primary: {type: string, nullable: true, description: 'where it runs, or may run'}
+        primary: {type: string, nullable: true, description: 'The server where the VM is, or may be, running'}
         secondary: {type: string, nullable: true}
-        lockstep: {type: boolean, description: whether it runs on both}
-        percent: {type: integer, format: int32, nullable: true, description: how much of its copy the second server has; null when it is not getting one}
+        lockstep: {type: boolean, description: Whether the VM is in lockstep}
+        percent: {type: integer, format: int32, nullable: true, description: 'Sync progress, or null if the VM is not syncing'}
     Passage:
       type: object
-      description: One VM's way from one server to another, or back to the same
+      description: 'A failover, migration or local restart of one VM'
       required: [vm, startedAt, from, to, totalMs, planned, cause]
       properties:
         vm: {$ref: '#/components/schemas/VmName'}
         startedAt: {type: string, format: date-time}
         from: {type: string}
         to: {type: string, nullable: true}
-        totalMs: {type: integer, format: int64, nullable: true, description: null while it goes on}
+        totalMs: {type: integer, format: int64, nullable: true, description: Null while in progress}
         planned: {type: boolean}
         cause: {type: string}
     Status:
       type: object
       required: [health, sentence, scope, act, concerns]
       properties:
-        health: {type: string, enum: [HEALTHY, UNKNOWN, DEGRADED, FAILED], description: 'FAILED: a VM is down. UNKNOWN: the node that answers may be cut off'}
+        health: {type: string, enum: [HEALTHY, UNKNOWN, DEGRADED, FAILED], description: FAILED means that a VM is down. UNKNOWN means that the responding node may be isolated}
         sentence: {type: string}
-        scope: {type: string, description: what was looked at}
-        act: {type: boolean, description: whether somebody has to do something}
-        concerns: {type: array, items: {$ref: '#/components/schemas/Concern'}, description: the most urgent first}
+        scope: {type: string, description: A summary of the VMs and servers covered}
+        act: {type: boolean, description: Whether an administrator needs to act}
+        concerns: {type: array, items: {$ref: '#/components/schemas/Concern'}, description: 'Problems, most urgent first'}
     Concern:
       type: object
-      description: A cause, and not each of its symptoms
+      description: 'A problem, reported once per root cause'
       required: [id, kind, urgency, since, title, why, todo, down, unprotected]
       properties:
-        id: {type: string, description: the same for as long as it lasts}
+        id: {type: string, description: Stable for as long as the problem lasts}
         kind: {type: string, enum: [VOTES, DISARMED, SERVER, WITNESS, COMPONENT, NETWORK, CLOCK, FENCE_AGENT, ACCESS, DRILL, BACKUP, VM, ALERTS]}
-        urgency: {type: string, enum: [NOW, SOON, NONE], description: 'NOW: VMs are down until somebody does something. SOON: before the next failure. NONE: it mends itself, or somebody wants it so'}
-        since: {type: string, format: date-time, nullable: true, description: null when that is not known}
+        urgency: {type: string, enum: [NOW, SOON, NONE], description: 'NOW: VMs stay down until you act. SOON: act before the next failure. NONE: the condition is intentional or recovers automatically'}
+        since: {type: string, format: date-time, nullable: true, description: Null if unknown}
         title: {type: string}
         why: {type: string}
-        todo: {type: string, description: 'empty: nothing'}
-        down: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: 'VMs that should run and, for all that is known, do not'}
-        unprotected: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: 'VMs that run, and whose next failure is not covered'}
+        todo: {type: string, description: 'The remedy, or empty if no action is needed'}
+        down: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: VMs that should be running but appear to be down}
+        unprotected: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: Running VMs that are not protected against the next failure}
     Forecast:
       type: object
       required: [server, sentence, inShort, why, fates]
@@ -1689,79 +1689,79 @@ components:
         sentence: {type: string}
         inShort: {type: string}
         why: {type: string}
-        fates: {type: array, items: {$ref: '#/components/schemas/Fate'}, description: of the VMs that it would touch}
+        fates: {type: array, items: {$ref: '#/components/schemas/Fate'}, description: The predicted outcome for each affected VM}
     Fate:
       type: object
       required: [vm, outcome, server, copyOn, afterMs, explanation]
       properties:
         vm: {$ref: '#/components/schemas/VmName'}
-        outcome: {type: string, enum: [STAYS_DOWN, STANDS_STILL, BOOTS, TAKEN_OVER, RUNS_ON], description: 'TAKEN_OVER: another server goes on with the same memory. RUNS_ON: it only loses its second copy'}
-        server: {type: string, nullable: true, description: the one that would run it}
-        copyOn: {type: string, nullable: true, description: the server that would be asked first to keep its next copy}
-        afterMs: {type: integer, format: int64, nullable: true, description: the longest that such a failover took in this cluster so far}
+        outcome: {type: string, enum: [STAYS_DOWN, STANDS_STILL, BOOTS, TAKEN_OVER, RUNS_ON], description: 'TAKEN_OVER: the secondary takes over with memory intact. RUNS_ON: the VM keeps running but loses its mirror or secondary'}
+        server: {type: string, nullable: true, description: The server that would run the VM}
+        copyOn: {type: string, nullable: true, description: The preferred server for the new mirror or secondary}
+        afterMs: {type: integer, format: int64, nullable: true, description: The longest failover of this kind measured in this cluster}
         explanation: {type: string}
     Drill:
       type: object
-      description: All but server, sentence and vms are null where there was none
+      description: 'If there has been no drill, all fields except server, sentence and vms are null'
       required: [server, stage, startedAt, asForecast, sentence, secondsLeft, vms]
       properties:
         server: {type: string}
-        stage: {type: string, enum: [CUT, RETURNING, BACK, AWAY, null], nullable: true, description: 'BACK: it is over, and the server is there again. AWAY: it is over, and somebody has to look after the server'}
+        stage: {type: string, enum: [CUT, RETURNING, BACK, AWAY, null], nullable: true, description: 'BACK: the drill is over and the server has rejoined. AWAY: the drill is over but the server needs attention'}
         startedAt: {type: string, format: date-time, nullable: true}
-        asForecast: {type: boolean, nullable: true, description: null until it is over}
-        sentence: {type: string, description: 'how far it is, or how it went'}
-        secondsLeft: {type: integer, format: int64, nullable: true, description: 'until the server is connected again; null unless it is cut off'}
-        vms: {type: array, items: {$ref: '#/components/schemas/Trial'}, description: those that the forecast names}
+        asForecast: {type: boolean, nullable: true, description: Whether the result matched the prediction. Null until the drill is over}
+        sentence: {type: string, description: Human-readable progress or result}
+        secondsLeft: {type: integer, format: int64, nullable: true, description: Time until the server is reconnected. Null unless it is isolated}
+        vms: {type: array, items: {$ref: '#/components/schemas/Trial'}, description: The VMs covered by the prediction}
     DrillTime:
       type: object
       required: [at]
       properties:
-        at: {type: string, description: 'the time of day, like 03:00; a drill may begin up to an hour later'}
-        zone: {type: string, default: UTC, description: 'where it is that time, like Europe/Berlin'}
-        switchOff: {type: boolean, default: false, description: 'true: fence agents may switch servers off for real, and you switch them on again'}
+        at: {type: string, description: 'Time of day, such as 03:00. A drill may start up to an hour later'}
+        zone: {type: string, default: UTC, description: 'Time zone, such as Europe/Berlin'}
+        switchOff: {type: boolean, default: false, description: Allow fence agents to power off servers. You must power them on again yourself}
     DrillPlan:
       type: object
-      description: 'at, zone and switchOff are those of DrillTime, and null while Belay begins no drills'
+      description: 'For at, zone and switchOff, see DrillTime. They are null if no drills are scheduled'
       required: [at, zone, switchOff, last]
       properties:
         at: {type: string, nullable: true}
         zone: {type: string, nullable: true}
         switchOff: {type: boolean, nullable: true}
-        last: {type: array, items: {$ref: '#/components/schemas/PastDrill'}, description: 'the last drill of each server, also if a person began it'}
+        last: {type: array, items: {$ref: '#/components/schemas/PastDrill'}, description: The latest scheduled or manual drill for each server}
     PastDrill:
       type: object
       required: [server, at, course, result]
       properties:
         server: {type: string}
         at: {type: string, format: date-time}
-        course: {type: string, enum: [UNKNOWN, AS_FORECAST, OTHERWISE, REFUSED], description: 'UNKNOWN: it goes on, or the node that watched it has died'}
-        result: {type: string, description: for people}
+        course: {type: string, enum: [UNKNOWN, AS_FORECAST, OTHERWISE, REFUSED], description: UNKNOWN means that the drill is in progress or the node monitoring it failed}
+        result: {type: string, description: A human-readable explanation}
     Trial:
       type: object
       required: [vm, forecast, measured]
       properties:
         vm: {$ref: '#/components/schemas/VmName'}
         forecast: {$ref: '#/components/schemas/Fate'}
-        measured: {allOf: [{$ref: '#/components/schemas/Measured'}], description: 'null: nothing is decided yet, or nobody wants the VM to run any more'}
+        measured: {allOf: [{$ref: '#/components/schemas/Measured'}], description: Null if there is no result yet or the VM has been stopped}
     Measured:
       type: object
       nullable: true
       required: [outcome, server, afterMs]
       properties:
-        outcome: {type: string, enum: [STAYS_DOWN, STANDS_STILL, BOOTS, TAKEN_OVER, RUNS_ON], description: as in Fate}
-        server: {type: string, nullable: true, description: the one that runs it}
-        afterMs: {type: integer, format: int64, nullable: true, description: 'from the first sign of the failure to the VM running again; null: it ran on'}
+        outcome: {type: string, enum: [STAYS_DOWN, STANDS_STILL, BOOTS, TAKEN_OVER, RUNS_ON], description: See Fate}
+        server: {type: string, nullable: true, description: The server that runs the VM}
+        afterMs: {type: integer, format: int64, nullable: true, description: Time from failure detection until the VM was running again. Null if it kept running}
     Session:
       type: object
       required: [open, name, role, vms, end, loginAt, certificate]
       properties:
         open: {type: boolean}
-        name: {type: string, description: 'yours; somebody: nobody has to log in here'}
+        name: {type: string, description: The username. The value somebody means that this node requires no login}
         role: {$ref: '#/components/schemas/Role'}
         vms: {$ref: '#/components/schemas/Vms'}
-        end: {type: string, format: date-time, nullable: true, description: 'log in again then; null: it does not end by itself'}
-        loginAt: {type: string, nullable: true, description: 'where people on other machines log in; null: at the address that the configuration names'}
-        certificate: {type: string, nullable: true, description: 'the fingerprint of the certificate that the node has made itself, and shows there'}
+        end: {type: string, format: date-time, nullable: true, description: 'When the session expires, or null if it does not'}
+        loginAt: {type: string, nullable: true, description: 'The URL for remote logins, or null if it is the configured address'}
+        certificate: {type: string, nullable: true, description: Fingerprint of the self-signed certificate served at that URL}
     Closed:
       type: object
       required: [open]
@@ -1772,11 +1772,11 @@ components:
       required: [password]
       properties:
         name: {type: string}
-        invitation: {type: string, maxLength: 500, description: 'for the first login, instead of a name: the word that belay user add printed, or its whole line'}
-        password: {type: string, description: 'for the first time: a new one, of 8 characters at least'}
-        from: {type: string, description: 'your machine, for the list of your logins'}
+        invitation: {type: string, maxLength: 500, description: Replaces name at the first login. Either the invitation code or the whole line printed by belay user add}
+        password: {type: string, description: 'At the first login, a new password of at least 8 characters'}
+        from: {type: string, description: A client name to show in the session list}
     Role: {type: string, enum: [VIEWER, OPERATOR, ADMIN]}
-    Vms: {type: array, items: {type: string}, description: 'for these VMs only; * stands for any letters. Empty: for all, and for the cluster'}
+    Vms: {type: array, items: {type: string}, description: 'Restricts access to VMs that match these patterns, with * as a wildcard. Empty grants access to all VMs and the cluster'}
     User:
       type: object
       required: [name, role, vms, invitedUntil, logins]
@@ -1784,13 +1784,13 @@ components:
         name: {type: string}
         role: {$ref: '#/components/schemas/Role'}
         vms: {$ref: '#/components/schemas/Vms'}
-        invitedUntil: {type: string, format: date-time, nullable: true, description: 'until when they may choose a password; null: they have one'}
+        invitedUntil: {type: string, format: date-time, nullable: true, description: 'When the invitation expires, or null if the user has set a password'}
         logins: {type: array, items: {$ref: '#/components/schemas/LoginEntry'}}
     LoginEntry:
       type: object
       required: [from, end]
       properties:
-        from: {type: string, description: which machine or browser}
+        from: {type: string, description: The client machine or browser}
         end: {type: string, format: date-time}
     NewUser:
       type: object
@@ -1806,9 +1806,9 @@ components:
         name: {type: string}
         role: {$ref: '#/components/schemas/Role'}
         vms: {$ref: '#/components/schemas/Vms'}
-        word: {type: string, description: 'for belay login, once; after a dot it has the fingerprint of the node''s own certificate'}
-        api: {type: string, description: where to log in}
-        end: {type: string, format: date-time, description: the word is worth nothing from then on}
+        word: {type: string, description: A single-use invitation code for belay login. The part after the dot is the fingerprint of the node's self-signed certificate}
+        api: {type: string, description: The login URL}
+        end: {type: string, format: date-time, description: When the invitation code expires}
     Token:
       type: object
       required: [name, role, vms, end, expired]
@@ -1842,12 +1842,12 @@ components:
         removed: {type: string}
     Disarming:
       type: object
-      description: All but the first are null while Belay moves VMs by itself
+      description: 'While automatic failover is armed, all fields except the first are null'
       required: [disarmed, since, until, by, reason, leftSeconds]
       properties:
         disarmed: {type: boolean}
         since: {type: string, format: date-time, nullable: true}
-        until: {type: string, format: date-time, nullable: true, description: by the clock of the node that answers}
+        until: {type: string, format: date-time, nullable: true, description: According to the responding node's clock}
         by: {type: string, nullable: true}
         reason: {type: string, nullable: true}
         leftSeconds: {type: integer, format: int64, nullable: true}
@@ -1855,25 +1855,25 @@ components:
       type: object
       required: [version, next, since, due, nodes]
       properties:
-        version: {type: integer, format: int32, description: 'what all nodes understand, and so store and send'}
-        next: {type: integer, format: int32, nullable: true, description: 'the one that it gets next; null: this node knows none'}
-        since: {type: string, format: date-time, nullable: true, description: 'when the last node came up that understands the next one; null: not all do, or are up'}
-        due: {type: string, format: date-time, nullable: true, description: when the cluster gets the next one by itself}
+        version: {type: integer, format: int32, description: 'The cluster version, which determines the formats that nodes store and send'}
+        next: {type: integer, format: int32, nullable: true, description: 'The next cluster version, or null if this node supports no newer one'}
+        since: {type: string, format: date-time, nullable: true, description: Since when all nodes have been up and support the next version. Otherwise null}
+        due: {type: string, format: date-time, nullable: true, description: When the cluster version will be raised automatically}
         nodes: {type: array, items: {$ref: '#/components/schemas/NodeVersions'}}
-        clusterId: {type: string, nullable: true, description: 'the ID in this cluster''s backups; null before its first VM'}
+        clusterId: {type: string, nullable: true, description: The ID recorded in this cluster's backups. Null until the first VM is created}
     NodeVersions:
       type: object
       required: [name, release, speaks]
       properties:
         name: {type: string}
-        release: {type: string, nullable: true, description: 'null: it is away, or of one of the first two releases'}
-        speaks: {type: array, items: {type: integer, format: int32}, description: 'the cluster versions that it understands; none: it is away'}
+        release: {type: string, nullable: true, description: Null if the node is unreachable or runs one of the first two releases}
+        speaks: {type: array, items: {type: integer, format: int32}, description: The cluster versions that the node supports. Empty if it is unreachable}
     Encryption:
       type: object
       required: [wanted, closed, nodes]
       properties:
-        wanted: {type: boolean, description: whether nodes shall speak encrypted}
-        closed: {type: boolean, description: 'whether all do, so that nobody is heard who does not'}
+        wanted: {type: boolean, description: Whether encryption is enabled}
+        closed: {type: boolean, description: Whether all nodes use encryption and unencrypted traffic is blocked}
         nodes: {type: array, items: {$ref: '#/components/schemas/NodeSpeech'}}
     NodeSpeech:
       type: object
@@ -1881,15 +1881,15 @@ components:
       properties:
         name: {type: string}
         reachable: {type: boolean}
-        key: {type: string, nullable: true, description: 'its public half; null: it has told none'}
-        encrypted: {type: boolean, description: whether it says all that it says to other nodes encrypted}
-        closed: {type: boolean, description: whether it hears nobody who speaks readably}
+        key: {type: string, nullable: true, description: 'The public key, or null if the node has not published one'}
+        encrypted: {type: boolean, description: Whether the node encrypts all traffic to other nodes}
+        closed: {type: boolean, description: Whether the node blocks unencrypted cluster traffic}
     Events:
       type: object
       required: [events, next]
       properties:
         events: {type: array, items: {$ref: '#/components/schemas/Event'}}
-        next: {type: integer, format: int64, description: the offset to go on with}
+        next: {type: integer, format: int64, description: The offset of the next page}
     Event:
       type: object
       required: [offset, entity, kind, name, sequenceNr, at, event]
@@ -1900,7 +1900,7 @@ components:
         name: {type: string}
         sequenceNr: {type: integer, format: int64}
         at: {type: string, format: date-time, nullable: true}
-        event: {type: object, additionalProperties: true, description: 'its fields, and type'}
+        event: {type: object, additionalProperties: true, description: The event's type and fields}
     Live:
       type: object
       required: [live]
@@ -1914,25 +1914,25 @@ components:
         why: {type: string}
         node: {type: string}
         journalLeader: {type: string, nullable: true}
-        disarmed: {type: string, nullable: true, description: 'until when and why, in words'}
+        disarmed: {type: string, nullable: true, description: A human-readable end time and reason}
     Problem:
       type: object
-      description: 'RFC 9457, and what to do about it'
+      description: 'An RFC 9457 problem, with a suggested remedy'
       required: [type, title, status, detail, instance, hint]
       properties:
-        type: {type: string, description: 'urn:belay:problem: and a word that is never renamed'}
+        type: {type: string, description: 'urn:belay:problem: followed by a stable code'}
         title: {type: string}
         status: {type: integer, format: int32}
         detail: {type: string}
         instance: {type: string}
-        hint: {type: string, description: what to do}
-        safeToRepeat: {type: boolean, description: of outcome-unknown}
-        accounts: {type: boolean, description: 'of unauthorized: people log in with a name and a password'}
-        faults: {type: array, items: {$ref: '#/components/schemas/Fault'}, description: of invalid-spec and invalid-body}
-        asDescribed: {type: boolean, description: 'of name-taken: the VM of this name is what the specification says'}
-        differences: {type: array, items: {$ref: '#/components/schemas/Difference'}, description: 'of name-taken: otherwise in what not'}
-        servers: {type: object, additionalProperties: true, description: 'of no-server-fits: each server''s reasons'}
-        ready: {type: boolean, description: of not-ready; like the rest it is in Readiness}
+        hint: {type: string, description: The suggested remedy}
+        safeToRepeat: {type: boolean, description: 'For outcome-unknown: whether the request is safe to retry'}
+        accounts: {type: boolean, description: 'For unauthorized: whether users log in with a username and password'}
+        faults: {type: array, items: {$ref: '#/components/schemas/Fault'}, description: 'For invalid-spec and invalid-body: the validation errors'}
+        asDescribed: {type: boolean, description: 'For name-taken: whether the existing VM matches the specification'}
+        differences: {type: array, items: {$ref: '#/components/schemas/Difference'}, description: 'For name-taken: the fields that differ'}
+        servers: {type: object, additionalProperties: true, description: 'For no-server-fits: why each server was rejected'}
+        ready: {type: boolean, description: For not-ready. See Readiness for this and the remaining fields}
         why: {type: string}
         node: {type: string}
         journalLeader: {type: string, nullable: true}
@@ -1942,8 +1942,8 @@ components:
       required: [field, is, wished]
       properties:
         field: {type: string}
-        is: {description: 'what the VM has; null: nothing'}
-        wished: {description: 'what the specification says; null: nothing'}
+        is: {description: 'The current value, or null if unset'}
+        wished: {description: 'The requested value, or null if unset'}
     Fault:
       type: object
       required: [field, why]
