@@ -63,7 +63,7 @@ public final class AccessEntity
 
     @Override
     protected void carryOut(Void action) {
-        throw new IllegalArgumentException("Expected no action, but got one");
+        throw new IllegalArgumentException("This entity has no actions");
     }
 
     /** All accounts in each line of the log would be too long. */

@@ -62,7 +62,7 @@ public final class ImageEntity
 
     @Override
     protected void carryOut(Void action) {
-        throw new IllegalArgumentException("Expected no action, but got one");
+        throw new IllegalArgumentException("This entity has no actions");
     }
 
     /** All images in each line of the log would be too long. */

@@ -71,6 +71,6 @@ public final class RosterEntity
 
     @Override
     protected void carryOut(Void action) {
-        throw new IllegalArgumentException("Expected no action, but got one");
+        throw new IllegalArgumentException("This entity has no actions");
     }
 }

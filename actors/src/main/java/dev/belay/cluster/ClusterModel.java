@@ -176,7 +176,7 @@ public final class ClusterModel implements AutoCloseable {
                 // The first time the journal may just be about to open.
                 LOG.atLevel(failed ? Level.WARN : Level.DEBUG)
                         .log(
-                                "could not read the journal's history from offset {}: {}",
+                                "could not read the cluster log from offset {}: {}",
                                 next,
                                 String.valueOf(e.getCause()));
                 failed = true;
@@ -232,11 +232,11 @@ public final class ClusterModel implements AutoCloseable {
                 case ImageEvent event -> images = ImageLife.apply(images, event);
                 case DrillPlanEvent event -> drills = DrillPlanLife.apply(drills, event);
                 case BackupPlanEvent event -> backups = BackupPlanLife.apply(backups, event);
-                default -> LOG.debug("not an event of Belay's entities: {}", entry);
+                default -> LOG.debug("ignoring unknown event: {}", entry);
             }
         } catch (RuntimeException e) {
             LOG.error(
-                    "offset {} of {} does not fit what came before; shown state may be wrong",
+                    "event at offset {} of {} is inconsistent with earlier events; the displayed state may be wrong",
                     entry.offset(),
                     entry.persistenceId(),
                     e);

@@ -65,8 +65,8 @@ public final class LastVote {
             if (need != told) {
                 LOG.warn(
                         need == Need.MAJORITY
-                                ? "without this node, fewer than a majority of the voting nodes are left, and all VMs stand still; it stays for a moment, as others may be about to shut down, too"
-                                : "this node stays until the guests of the others that shut down are off: they need its vote");
+                                ? "stopping this node will break quorum and pause all VMs; waiting briefly in case other nodes are also shutting down"
+                                : "delaying shutdown: other nodes need this node's vote until their guests have powered off");
                 told = need;
             }
             Thread.sleep(PAUSE);

@@ -166,7 +166,7 @@ public final class LeaseKeeper implements AutoCloseable {
         try {
             timer.execute(this::renew);
         } catch (RejectedExecutionException e) {
-            LOG.debug("closed meanwhile", e);
+            LOG.debug("lease keeper already closed", e);
         }
         return granted;
     }
@@ -190,7 +190,7 @@ public final class LeaseKeeper implements AutoCloseable {
                             .whenComplete((_, _) -> inFlight.decrementAndGet());
         } catch (RuntimeException e) {
             inFlight.decrementAndGet();
-            LOG.warn("could not ask for the lease of {}{}", server, incarnation, e);
+            LOG.warn("lease request for {}{} failed", server, incarnation, e);
         }
     }
 
@@ -201,7 +201,7 @@ public final class LeaseKeeper implements AutoCloseable {
             @org.jspecify.annotations.Nullable Throwable failure) {
         if (failure != null || verdict == null) {
             LOG.info(
-                    "no quorum granted the lease of {}{}: {}",
+                    "lease for {}{} not granted by a quorum: {}",
                     server,
                     incarnation,
                     String.valueOf(failure));
@@ -215,7 +215,7 @@ public final class LeaseKeeper implements AutoCloseable {
                 long deadline = sent + duration.toNanos();
                 renewals.add(Duration.ofNanos(bootNanos.getAsLong() - sent));
                 if (liveUntil == Long.MIN_VALUE) {
-                    LOG.info("the lease of {}{} is granted", server, incarnation);
+                    LOG.info("lease for {}{} granted", server, incarnation);
                 }
                 liveUntil = Math.max(liveUntil, deadline);
                 extender.extend(incarnation, deadline);
@@ -224,11 +224,11 @@ public final class LeaseKeeper implements AutoCloseable {
                 awaited.complete(true);
             }
             case DOUBTED -> {
-                LOG.info("{}{} is doubted, and asks again", server, incarnation);
+                LOG.info("lease for {}{} withheld because the server is suspect; retrying", server, incarnation);
                 askAgainSoon();
             }
             case FENCED, UNKNOWN -> {
-                LOG.warn("the lease of {}{} is refused: {}", server, incarnation, verdict);
+                LOG.warn("lease for {}{} refused: {}", server, incarnation, verdict);
                 hold(Incarnation.NONE);
                 onFenced.accept(incarnation);
             }
@@ -249,7 +249,7 @@ public final class LeaseKeeper implements AutoCloseable {
                     DOUBTED.toMillis(),
                     TimeUnit.MILLISECONDS);
         } catch (RejectedExecutionException e) {
-            LOG.debug("closed meanwhile", e);
+            LOG.debug("lease keeper already closed", e);
         }
     }
 

@@ -115,7 +115,7 @@ public final class LeasesByOthers implements LeaseAuthority {
             var line = String.valueOf(Lifeline.readLine(Lifeline.reader(connection)));
             var granted = "%s lease %d ".formatted(VERSION, id);
             if (!line.startsWith(granted)) {
-                throw new IOException(other.name() + " answers: " + line);
+                throw new IOException(other.name() + " replied: " + line);
             }
             return Verdict.valueOf(line.substring(granted.length()));
         }
@@ -125,7 +125,7 @@ public final class LeasesByOthers implements LeaseAuthority {
     private static CompletionStage<Verdict> firstOf(List<CompletionStage<Verdict>> asked) {
         var first = new CompletableFuture<Verdict>();
         if (asked.isEmpty()) {
-            first.completeExceptionally(new IOException("there is nobody to ask yet"));
+            first.completeExceptionally(new IOException("no other nodes are known yet"));
         }
         var left = new AtomicInteger(asked.size());
         for (var one : asked) {

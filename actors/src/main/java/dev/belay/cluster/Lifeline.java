@@ -239,7 +239,7 @@ public final class Lifeline implements AutoCloseable {
                 }
             } catch (IOException e) {
                 if (!socket.isClosed()) {
-                    LOG.warn("the lifeline could not accept a connection: {}", e.getMessage());
+                    LOG.warn("liveness port could not accept a connection: {}", e.getMessage());
                     pause();
                 }
             }
@@ -264,7 +264,7 @@ public final class Lifeline implements AutoCloseable {
                 connection.getOutputStream().write((answer(line) + "\n").getBytes(ASCII));
             }
         } catch (IOException e) {
-            LOG.debug("a lifeline ended: {}", e.getMessage());
+            LOG.debug("liveness connection closed: {}", e.getMessage());
         } finally {
             connections.release();
         }
@@ -310,7 +310,7 @@ public final class Lifeline implements AutoCloseable {
             rise.accept(version);
             return line;
         } catch (RuntimeException e) {
-            LOG.error("this node cannot remember the cluster's next version", e);
+            LOG.error("could not save the next cluster version", e);
             return VERSION + " refused its disk cannot be written";
         }
     }
@@ -366,7 +366,7 @@ public final class Lifeline implements AutoCloseable {
                 return null;
             }
             if (line.length() == limit) {
-                throw new IOException("a line of more than " + limit + " characters");
+                throw new IOException("line exceeds " + limit + " characters");
             }
             line.append((char) next);
         }
@@ -378,7 +378,7 @@ public final class Lifeline implements AutoCloseable {
         try {
             socket.close();
         } catch (IOException e) {
-            LOG.debug("closing the lifeline failed", e);
+            LOG.debug("could not close the liveness port", e);
         }
     }
 }

@@ -117,7 +117,7 @@ final class LifelineWatch {
             if (!line.equals(stranger)) {
                 stranger = line;
                 LOG.warn(
-                        "whoever listens at {}:{} should be {}, but answers: {}",
+                        "liveness port {}:{} should belong to {}, but replied: {}",
                         server.address(),
                         ports.node(),
                         server.name(),

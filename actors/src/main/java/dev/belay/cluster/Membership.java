@@ -386,7 +386,7 @@ public final class Membership extends AbstractBehavior<Membership.Message> {
                     new Evidence(
                             Instant.now(),
                             where,
-                            "%s answers, but has had no lease for %d s"
+                            "%s is responding but has had no lease for %d s"
                                     .formatted(server, limits.absent().toSeconds())));
         }
         var count = Vanished.with(server, presences, model.servers(), now, together);

@@ -34,14 +34,14 @@ public final class NodeDirectory {
     private static List<Node> checked(ServerName self, List<Node> nodes) {
         if (nodes.stream().noneMatch(node -> node.name().equals(self))) {
             throw new IllegalArgumentException(
-                    "Expected this node, '%s', in belay.cluster.nodes, but found %s"
+                    "belay.cluster.nodes must include this node, '%s', but only lists %s"
                             .formatted(
                                     self,
                                     nodes.stream().map(node -> node.name().value()).toList()));
         }
         if (nodes.stream().map(Node::name).distinct().count() != nodes.size()) {
             throw new IllegalArgumentException(
-                    "Expected each node's name once in belay.cluster.nodes, but some stand twice: "
+                    "Duplicate node names in belay.cluster.nodes: "
                             + nodes.stream().map(node -> node.name().value()).toList());
         }
         return List.copyOf(nodes);

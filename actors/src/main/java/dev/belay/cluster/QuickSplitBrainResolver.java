@@ -134,7 +134,7 @@ public final class QuickSplitBrainResolver extends DowningProvider {
             }
             boolean waits = waits(decision);
             if (waits && !isWaiting) {
-                log().warning("without a majority, and not downing anybody: VMs are on this side");
+                log().warning("quorum lost; not downing any node because VMs are on this side of the partition");
             }
             isWaiting = waits;
             var downed = waits || postpones(decision) ? nobody() : actOnHeard(decision);
@@ -154,7 +154,7 @@ public final class QuickSplitBrainResolver extends DowningProvider {
                     !awaited.isEmpty()
                             && decision != DowningStrategy.DownSelfQuarantinedByRemote$.MODULE$;
             if (postpones && !isPostponing) {
-                log().info("not downing anybody yet, as {} answer again", awaited);
+                log().info("not downing any node yet: {} responding again", awaited);
             }
             isPostponing = postpones;
             return postpones;
@@ -177,7 +177,7 @@ public final class QuickSplitBrainResolver extends DowningProvider {
             boolean spares = nodes.stream().allMatch(node -> spares(node, decision));
             if (spares && !isSparing) {
                 log().warning(
-                                "not downing {}, as some of us hear them",
+                                "not downing {}: still reachable from some nodes",
                                 nodes.stream().map(UniqueAddress::address).toList());
             }
             isSparing = spares;
@@ -264,7 +264,7 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         @Override
         public void down(UniqueAddress node, DowningStrategy.Decision decision) {
             if (spares(node, decision)) {
-                log().info("not downing {}, as some of us hear it", node.address());
+                log().info("not downing {}: still reachable from some nodes", node.address());
                 return;
             }
             log().info("downing {}: {}", node.address(), decision);

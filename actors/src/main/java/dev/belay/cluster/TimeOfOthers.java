@@ -74,7 +74,7 @@ public final class TimeOfOthers {
             ahead.remove(other);
         } else if (ahead.put(other, difference) == null) {
             LOG.warn(
-                    "the clock of {} is {} s {} this node's: times in reports do not fit together. Let NTP set the clocks of all nodes",
+                    "clock on {} is {} s {} this node's, so timelines will be inconsistent. Synchronize all nodes with NTP",
                     other,
                     difference.abs().plusMillis(500).toSeconds(),
                     difference.isNegative() ? "behind" : "ahead of");

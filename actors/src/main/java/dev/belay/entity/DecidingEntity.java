@@ -163,7 +163,7 @@ public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior
         long own = lastSequenceNumber(context);
         if (newest > own) {
             throw new IllegalStateException(
-                    "Expected to know all events of %s, but the journal has %d and this instance %d; it replays"
+                    "Entity %s is out of date and will replay: the cluster log has %d events, this instance has %d"
                             .formatted(persistenceId().id(), newest, own));
         }
     }

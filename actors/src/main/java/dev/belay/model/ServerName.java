@@ -9,7 +9,7 @@ public record ServerName(String value) {
     public ServerName {
         if (!LEGAL.matcher(value).matches()) {
             throw new IllegalArgumentException(
-                    "Expected a server name of 1 to 40 characters a-z, 0-9 or '-' that starts with a letter, but got '"
+                    "Server names must be 1 to 40 characters (a-z, 0-9 or '-') and start with a letter, but got '"
                             + Names.shown(value)
                             + "'");
         }

@@ -11,7 +11,7 @@ public record VmName(String value) {
     public VmName {
         if (!LEGAL.matcher(value).matches()) {
             throw new IllegalArgumentException(
-                    "Expected a VM name of 1 to 40 characters a-z, 0-9 or '-' that starts with a letter, but got '"
+                    "VM names must be 1 to 40 characters (a-z, 0-9 or '-') and start with a letter, but got '"
                             + Names.shown(value)
                             + "'");
         }

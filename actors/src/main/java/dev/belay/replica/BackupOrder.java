@@ -26,11 +26,11 @@ public record BackupOrder(String folder, String specification, int keep, Set<Str
                 .filter(disk -> disk.writesToPath() && disk.kind() != DiskKind.MIRRORED)
                 .findFirst()
                 .map(disk ->
-                        "Belay backs up mirrored disks only, and '%s' is a shared or local one. Stop the VM and copy that file yourself."
+                        "Belay backs up only mirrored disks, but '%s' is a shared or local disk. Stop the VM and copy that file manually."
                                 .formatted(disk.name()))
                 .or(() ->
                         spec.isMirrored()
                                 ? Optional.empty()
-                                : Optional.of("The VM has no mirrored disk to save."));
+                                : Optional.of("The VM has no mirrored disk to back up."));
     }
 }

@@ -38,7 +38,7 @@ public final class FloorFiles {
 
     private static UncheckedIOException unreadable(Path path, IOException e) {
         return new UncheckedIOException(
-                "Expected the newest epoch of a VM in %s, but could not read it. Mend the disk; if the number is lost, write the VM's epoch as the API shows it into the file."
+                "Cannot read the VM's latest epoch from %s. Repair the disk. If the value is lost, write the epoch that the API shows for the VM into the file."
                         .formatted(path),
                 e);
     }
@@ -50,7 +50,7 @@ public final class FloorFiles {
             DurableFile.write(path, floor.value() + "\n");
         } catch (IOException e) {
             throw new UncheckedIOException(
-                    "Expected to keep the newest epoch of %s in %s, but could not; nothing of it is started or ended before that works"
+                    "Cannot save the latest epoch of %s to %s. The VM cannot be started or stopped on this server until this is fixed"
                             .formatted(vm, path),
                     e);
         }

@@ -339,7 +339,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
         getContext()
                 .getLog()
                 .warn(
-                        "{} hears nothing of {} for {} ms and asks whether it goes on alone",
+                        "{} has had no heartbeat from {} for {} ms; requesting to continue alone",
                         bond.own(),
                         bond.partner(),
                         borne.toMillis());
@@ -348,7 +348,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
                     new ReplicaEvent.PartnerLost(
                             bond.own(),
                             bond.partner(),
-                            "nothing was heard of it for %d ms".formatted(borne.toMillis())));
+                            "no heartbeat for %d ms".formatted(borne.toMillis())));
         }
     }
 

@@ -102,7 +102,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
             bonds(state, turn.state().bond());
             state = turn.state();
         } catch (RuntimeException e) {
-            getContext().getLog().error("{} is not done; it has to come again", input, e);
+            getContext().getLog().error("{} failed; waiting for it to be resent", input, e);
         }
         return this;
     }
@@ -213,7 +213,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                                         ? new ReplicaInput.RaiseBroke(
                                                 right,
                                                 secondary,
-                                                why(right, "raised", failure),
+                                                why(right, "synced", failure),
                                                 isUndone(failure))
                                         : new ReplicaInput.Raised(right, secondary, timings));
     }
@@ -225,7 +225,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                         (timings, failure) ->
                                 timings == null
                                         ? new ReplicaInput.GoSoloFailed(
-                                                right, loser, why(right, "made alone", failure))
+                                                right, loser, why(right, "detached from its partner", failure))
                                         : new ReplicaInput.WentSolo(right, loser, timings));
     }
 
@@ -239,7 +239,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                                         : new ReplicaInput.BorrowFailed(
                                                 right,
                                                 holder,
-                                                why(right, "brought over", failure)));
+                                                why(right, "switched to its mirror", failure)));
     }
 
     private static boolean isUndone(@Nullable Throwable failure) {
@@ -283,7 +283,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
 
     private ReplicaInput stopFailed(RunRight right, Throwable failure) {
         var cause = cause(failure);
-        getContext().getLog().error("{} could not be ended; it is tried again", right, cause);
+        getContext().getLog().error("{} could not be stopped; retrying", right, cause);
         return new ReplicaInput.StopFailed(right, String.valueOf(cause));
     }
 

@@ -100,7 +100,7 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
         unanswered = 0;
         if (!failing) {
             failing = true;
-            getContext().getLog().warn("sensor {} cannot look", sensor.name(), why);
+            getContext().getLog().warn("sensor {} failed", sensor.name(), why);
         }
         return unseen(1);
     }

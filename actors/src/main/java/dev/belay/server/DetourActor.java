@@ -133,13 +133,13 @@ public final class DetourActor extends AbstractBehavior<DetourActor.Message> {
             case Opened(var detour) when found && isHere(detour.from()) ->
                     decide(detour.bridge(), new DetourInput.Opened(detour));
             case Refused(var detour, var why) when found && isHere(detour.from()) -> {
-                tell(detour.through() + " takes no guests of " + detour.bridge(), why);
+                tell(detour.through() + " refused uplink failover for " + detour.bridge(), why);
                 decide(detour.bridge(), new DetourInput.Refused(detour));
                 look(parts.uplinks().look(detour.bridge()), false);
             }
             case Failed(var why) ->
                     tell(
-                            "the way of guests could not be changed, which is tried again",
+                            "could not reroute guest traffic (will retry)",
                             String.valueOf(why.getMessage()));
             // It comes again.
             case Look _, Ask _, GivenBack _, Opened _, Refused _ -> {}
@@ -161,7 +161,7 @@ public final class DetourActor extends AbstractBehavior<DetourActor.Message> {
     /** What an earlier process began goes on: the guests do not notice that it has ended. */
     private void found(List<Detour> left, Optional<Throwable> failure) {
         if (failure.isPresent()) {
-            getContext().getLog().error("could not look for detours; tries again", failure.get());
+            getContext().getLog().error("could not check for active uplink failovers; retrying", failure.get());
             getContext().scheduleOnce(parts.pause(), getContext().getSelf(), new Find());
             return;
         }
@@ -197,7 +197,7 @@ public final class DetourActor extends AbstractBehavior<DetourActor.Message> {
                                     : Optional.empty())
                     .ifPresent(why ->
                             tell(
-                                    "guests on %s will not be led around when its uplink fails"
+                                    "uplink failover is unavailable for guests on %s"
                                             .formatted(uplink.bridge()),
                                     why));
         }

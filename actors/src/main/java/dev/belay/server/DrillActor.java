@@ -108,7 +108,7 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
             case CutOff() ->
                     getContext()
                             .getLog()
-                            .warn("this server is not cut off: that was asked too late");
+                            .warn("drill: isolation request arrived too late and was ignored");
             case Tidy() -> tidy();
         }
         return this;
@@ -118,7 +118,7 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
         getContext()
                 .getLog()
                 .warn(
-                        "a drill: for {} s this server hears no other node, and none hears it",
+                        "drill: isolating this server from all other nodes for {} s",
                         LENGTH.toSeconds());
         isReady = false;
         keepFor(LENGTH);
@@ -128,7 +128,7 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
                 .cutOff(LENGTH)
                 .whenComplete((_, failure) -> {
                     if (failure != null) {
-                        log.error("this server could not be cut off", failure);
+                        log.error("drill: could not isolate this server", failure);
                     }
                 });
     }
@@ -145,7 +145,7 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
                 .tidy()
                 .whenComplete((_, failure) -> {
                     if (failure != null) {
-                        log.info("the rules of a drill that is over stay: {}", failure.toString());
+                        log.info("drill: could not remove expired packet filter rules: {}", failure.toString());
                     }
                 });
     }
@@ -160,6 +160,6 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
 
     private static Consent busy() {
         return new Consent(
-                Optional.of("Another drill goes on, or is about to begin. Try again in a minute"));
+                Optional.of("Another drill is in progress or about to start. Try again in a minute"));
     }
 }

@@ -196,7 +196,7 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
 
     private List<String> unanswered() {
         return List.of(
-                "Whether all that it needs is there could not be seen within %d s."
+                "The check of the VM's prerequisites timed out after %d s."
                         .formatted(patience.toSeconds()));
     }
 

@@ -100,7 +100,7 @@ public final class IncarnationFile {
                                     inOneWord(terms)));
         } catch (IOException e) {
             throw new UncheckedIOException(
-                    "Expected to save the incarnation in " + path + ", but could not", e);
+                    "Cannot save the incarnation to " + path, e);
         }
     }
 }

@@ -168,7 +168,7 @@ public final class ServerEntity
                 if (!expected.equals(address)) {
                     context.getLog()
                             .error(
-                                    "a node at {} calls itself {}, but {} is at {}: not admitted. Give it a name of its own.",
+                                    "node at {} not admitted: it uses the name {}, but {} is at {}. Give it a unique name.",
                                     address,
                                     name,
                                     name,
@@ -193,7 +193,7 @@ public final class ServerEntity
             case Agreed(var join, var cluster) -> agreed(state, join, cluster);
             case NotAgreed(var why) -> {
                 context.getLog()
-                        .warn("the cluster's lease terms are not known yet: {}", why.toString());
+                        .warn("cluster lease settings are not known yet: {}", why.toString());
                 yield Effect().none();
             }
             case News(ServerInput.VmWish wish) -> {
@@ -279,7 +279,7 @@ public final class ServerEntity
     private Effect<Object, ServerState> agreed(ServerState state, Join join, LeaseTerms cluster) {
         var refusal = ClusterLife.refusal(cluster, join.input().terms());
         refusal.ifPresent(why -> {
-            context.getLog().warn("{} is not admitted: {}", name, why);
+            context.getLog().warn("{} was not admitted: {}", name, why);
             surroundings.refuse(name, why);
         });
         return refusal.isPresent() ? Effect().none() : run(state, join.input());
@@ -300,13 +300,13 @@ public final class ServerEntity
             case ServerAction.AwaitLease await -> {
                 var wait = await.length().orElseGet(surroundings::longestLeaseWait);
                 var why =
-                        "its lease was waited out (%d ms)%s"
+                        "lease expired (waited %d ms)%s"
                                 .formatted(
                                         wait.toMillis(),
                                         // Had it, nobody would listen any more.
                                         await.doubt() == ServerAction.AwaitLease.FENCED
                                                         && surroundings.fenceAgent().handles(name)
-                                                ? ", no fence agent had confirmed by then"
+                                                ? " before any fence agent confirmed"
                                                 : "");
                 once(action, wait, new Waited(await, why, 0));
             }

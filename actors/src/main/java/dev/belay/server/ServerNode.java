@@ -263,7 +263,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         try {
             turn.commands().forEach(this::carryOut);
         } catch (RuntimeException e) {
-            getContext().getLog().error("{} is not done; it is tried again", input, e);
+            getContext().getLog().error("{} failed; retrying", input, e);
             return false;
         }
         if (!turn.state().equals(state)) {
@@ -337,7 +337,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         if (admitted.admits(parts.bootId(), parts.terms())) {
             decide(new IncarnationInput.Welcome(admitted.incarnation()));
         } else {
-            getContext().getLog().info("a welcome as {} is not for this process", admitted);
+            getContext().getLog().info("ignoring admission as {}: meant for another process", admitted);
         }
     }
 
@@ -345,7 +345,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     private void refused(String why) {
         if (!why.equals(refusal)) {
             refusal = why;
-            getContext().getLog().error("this server is not admitted: {}", why);
+            getContext().getLog().error("this server was not admitted: {}", why);
         }
     }
 
@@ -366,7 +366,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
             getContext()
                     .getLog()
                     .error(
-                            "could not look for running replicas; tries again",
+                            "could not scan for running VM instances; retrying",
                             adoption.failure().get());
             return;
         }
@@ -397,7 +397,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         getContext()
                 .getLog()
                 .warn(
-                        "killing whatever {} or an earlier life left here before asking for the next one",
+                        "killing all instances from incarnation {} or earlier before rejoining",
                         order.upTo());
         replicas.values().forEach(getContext()::stop);
         replicas.clear();
@@ -415,7 +415,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         failure.ifPresent(why ->
                 getContext()
                         .getLog()
-                        .error("could not kill everything that ran here; tries again", why));
+                        .error("could not kill all instances on this server; retrying", why));
         if (failure.isPresent() || !decide(new IncarnationInput.CleanDone())) {
             decide(new IncarnationInput.CleanFailed());
         }
@@ -430,7 +430,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         try {
             return parts.floors().read(vm);
         } catch (UncheckedIOException e) {
-            getContext().getLog().error("{} starts here no more: {}", vm, e.getMessage(), e);
+            getContext().getLog().error("{} can no longer start on this server: {}", vm, e.getMessage(), e);
             return new Epoch(Long.MAX_VALUE);
         }
     }

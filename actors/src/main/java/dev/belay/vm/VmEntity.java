@@ -76,7 +76,7 @@ public final class VmEntity
         Reply<VmState> outcome(VmState state) {
             return state instanceof VmState.GoingSolo solo && solo.winner().equals(pair.secondary())
                     ? new Reply.Done<>(state)
-                    : stays("it is no longer in lockstep on the two");
+                    : stays("the two servers are no longer in lockstep");
         }
 
         Reply<VmState> stays(String why) {
@@ -189,7 +189,7 @@ public final class VmEntity
                                 new Failover.Step(
                                         Instant.now(),
                                         surroundings.self().value(),
-                                        "stored that and told " + order.right().server(),
+                                        "committed the decision and notified " + order.right().server(),
                                         Math.round(took.toNanos() / 1e6)));
             }
         }
@@ -280,7 +280,7 @@ public final class VmEntity
                                                                         .equals(input.primary()),
                                                 one ->
                                                         one.stays(
-                                                                "that cannot be reached any more"))));
+                                                                "that server is no longer reachable"))));
     }
 
     @Override

@@ -64,7 +64,7 @@ public final class AccessLife {
             case AccessInput.RemoveUser(var name) ->
                     accounts.user(name).isPresent()
                             ? accepted(new UserRemoved(at, name))
-                            : rejected(Reason.NOT_FOUND, "There is no user " + name);
+                            : rejected(Reason.NOT_FOUND, "No such user: " + name);
             case AccessInput.ChoosePassword(var invitation, var password, var from, var word) ->
                     accounts.invited(invitation, at)
                             .map(user ->
@@ -74,24 +74,24 @@ public final class AccessLife {
                             .orElseGet(() ->
                                     rejected(
                                             Reason.CONFLICT,
-                                            "This word was used, is more than a day old, or is not one of this cluster"));
+                                            "This invitation code has already been used, is more than a day old, or does not belong to this cluster"));
             case AccessInput.LogIn(var name, var password, var from, var word) ->
                     accounts.user(name).flatMap(User::password).filter(password::equals).isPresent()
                             ? accepted(login(at, name, from, word))
                             : rejected(
                                     Reason.CONFLICT,
-                                    "The account has changed meanwhile. Try again");
+                                    "The account was changed during login. Try again");
             case AccessInput.LogOut(var word) ->
                     accounts.users().stream()
                             .filter(user -> isIn(user.logins(), word))
                             .findFirst()
                             .map(user -> accepted(new LoggedOut(at, user.name(), word)))
-                            .orElseGet(() -> new Ignored<>("nobody is logged in with it"));
+                            .orElseGet(() -> new Ignored<>("no such session"));
             case AccessInput.IssueToken token -> issue(accounts, at, token);
             case AccessInput.RemoveToken(var name) ->
                     accounts.token(name).isPresent()
                             ? accepted(new TokenRemoved(at, name))
-                            : rejected(Reason.NOT_FOUND, "There is no token " + name);
+                            : rejected(Reason.NOT_FOUND, "No such token: " + name);
         };
     }
 
@@ -105,7 +105,7 @@ public final class AccessLife {
         if (length.compareTo(Duration.ofMinutes(1)) < 0 || length.compareTo(LONGEST_TOKEN) > 0) {
             return rejected(
                     Reason.UNSUPPORTED,
-                    "A token lasts from a minute to %d days".formatted(LONGEST_TOKEN.toDays()));
+                    "Token lifetime must be between 1 minute and %d days".formatted(LONGEST_TOKEN.toDays()));
         }
         return refusal(accounts, token.name(), token.may(), accounts.tokens().size())
                 .<Decision<AccessEvent, Void>>map(why -> why)
@@ -129,14 +129,14 @@ public final class AccessLife {
                     new Rejected<>(
                             Reason.UNSUPPORTED,
                             TAKEN.contains(name)
-                                    ? "The name %s has a meaning of its own".formatted(name)
-                                    : "A name has 1 to 40 of a-z, 0-9, '.' and '-', a letter first"));
+                                    ? "The name %s is reserved".formatted(name)
+                                    : "Names must be 1 to 40 characters (a-z, 0-9, '.' and '-') and start with a letter"));
         }
         if (may.role() == Role.ADMIN && !may.isForAllVms()) {
             return Optional.of(
                     new Rejected<>(
                             Reason.UNSUPPORTED,
-                            "An admin is one for all VMs: they may let others in. Give the role operator, or leave the VMs out"));
+                            "The admin role cannot be limited to specific VMs, because admins can grant access. Use the operator role, or omit the VM list"));
         }
         // Who never chose a password gets another invitation.
         boolean hasBegun = accounts.user(name).flatMap(User::password).isPresent();
@@ -144,14 +144,14 @@ public final class AccessLife {
             return Optional.of(
                     new Rejected<>(
                             Reason.EXISTS,
-                            "There is a %s %s already. Remove it first"
+                            "A %s named %s already exists. Remove it first"
                                     .formatted(hasBegun ? "user" : "token", name)));
         }
         return others >= MOST
                 ? Optional.of(
                         new Rejected<>(
                                 Reason.CONFLICT,
-                                "There are %d already, and that is the most. Remove those that nobody needs"
+                                "The limit of %d has been reached. Remove unused ones first"
                                         .formatted(MOST)))
                 : Optional.empty();
     }

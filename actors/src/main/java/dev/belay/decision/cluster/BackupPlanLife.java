@@ -27,16 +27,16 @@ public final class BackupPlanLife {
         return switch (input) {
             case PlanBackups(var vm, var daily)
                     when daily.equals(state.of(vm).map(BackupPlan::daily)) ->
-                    new Ignored<>("they are planned so");
+                    new Ignored<>("schedule unchanged");
             case PlanBackups(_, var daily) when daily.filter(time -> !time.exists()).isPresent() ->
                     new Rejected<>(
                             Reason.UNSUPPORTED,
-                            "There is no such time of day, or no time zone '%s'. Time zones are those like Europe/Berlin, and UTC"
+                            "Invalid time of day or unknown time zone '%s'. Use a time zone such as Europe/Berlin or UTC"
                                     .formatted(daily.get().zone()));
             case PlanBackups(var vm, _) when state.of(vm).isEmpty() && state.all().size() >= MOST ->
                     new Rejected<>(
                             Reason.CONFLICT,
-                            "Belay saves %d VMs by itself at most. End the backups of another one first"
+                            "At most %d VMs can have scheduled backups. Remove another VM's schedule first"
                                     .formatted(MOST));
             case PlanBackups(var vm, var daily) -> accepted(new BackupsPlanned(at, vm, daily));
             case BackupPlanInput.RecordBackup(var vm, var backup) ->
@@ -44,7 +44,7 @@ public final class BackupPlanLife {
             case TellBackup told ->
                     told.isNewTo(state)
                             ? accepted(new BackupTried(at, told.vm(), told.tried()))
-                            : new Ignored<>("it is known, or its plan is no more");
+                            : new Ignored<>("already recorded, or the schedule was removed");
         };
     }
 

@@ -44,7 +44,7 @@ public final class ClusterLife {
                             || stop.length().compareTo(LONGEST) > 0 ->
                     new Rejected<>(
                             Reason.UNSUPPORTED,
-                            "The cluster is disarmed for 1 s to %d h at a time, not for %s"
+                            "Automatic failover can be disarmed for 1 s to %d h at a time, not for %s"
                                     .formatted(LONGEST.toHours(), stop.length()));
             case ClusterInput.Disarm(var length, var by, var reason) -> {
                 var disarm = new Disarming(at, length, by, reason);
@@ -56,19 +56,19 @@ public final class ClusterLife {
             case ClusterInput.OfferTerms(var terms, var change) ->
                     state.terms().isEmpty() || (change && !state.terms().get().equals(terms))
                             ? new Accepted<>(List.of(new LeaseTermsSet(at, terms)), List.of())
-                            : new Ignored<>("the cluster has its lease terms");
-            case ClusterInput.Arm _ -> arm(state, at, "an operator said so");
+                            : new Ignored<>("lease settings already stored");
+            case ClusterInput.Arm _ -> arm(state, at, "requested by an operator");
             case ClusterInput.TimeOver(var number) ->
                     number == state.number()
-                            ? arm(state, at, "its time is over")
-                            : new Ignored<>("of an earlier time");
+                            ? arm(state, at, "the disarm period expired")
+                            : new Ignored<>("refers to an earlier disarm period");
         };
     }
 
     private static Decision<ClusterEvent, ClusterAction> arm(
             ClusterState state, Instant at, String why) {
         return switch (state) {
-            case Armed _ -> new Ignored<>("armed already");
+            case Armed _ -> new Ignored<>("already armed");
             case Disarmed _ -> new Accepted<>(List.of(new ClusterArmed(at, why)), List.of());
         };
     }
@@ -88,7 +88,7 @@ public final class ClusterLife {
         return cluster.equals(node)
                 ? Optional.empty()
                 : Optional.of(
-                        "its lease terms differ from the cluster's. It has belay.lease { %s }, the cluster { %s }. Give it the cluster's in its configuration file and start it again (to change the cluster's: configuration.md, Times)"
+                        "its lease settings differ from the cluster's. The node has belay.lease { %s }, but the cluster uses { %s }. Copy the cluster's values into the node's configuration file and restart it (to change them cluster-wide, see configuration.md)"
                                 .formatted(node.inWords(), cluster.inWords()));
     }
 

@@ -30,7 +30,7 @@ public record Disarming(Instant at, Duration length, String by, String reason) {
 
     /** Until when, by whom and why, and how it ends earlier. */
     public String inWords() {
-        return "automatic moves are disarmed until %s by %s: %s (belay arm ends it now)"
+        return "automatic failover is disarmed until %s by %s: %s (run belay arm to re-arm it now)"
                 .formatted(until(), by, reason);
     }
 }

@@ -26,19 +26,19 @@ public final class DrillPlanLife {
             DrillPlan state, Instant at, DrillPlanInput input) {
         return switch (input) {
             case DrillPlanInput.PlanDrills(var monthly) when monthly.equals(state.monthly()) ->
-                    new Ignored<>("they are planned so");
+                    new Ignored<>("schedule unchanged");
             case DrillPlanInput.PlanDrills(var monthly)
                     when monthly.filter(time -> !time.exists()).isPresent() ->
                     new Rejected<>(
                             Reason.UNSUPPORTED,
-                            "There is no such time of day, or no time zone '%s'"
+                            "Invalid time of day or unknown time zone '%s'"
                                     .formatted(monthly.get().zone()));
             case DrillPlanInput.PlanDrills(var monthly) -> accepted(new DrillsPlanned(at, monthly));
             case DrillPlanInput.BeginDrill(var server, var servers) ->
                     state.turn(at, servers).filter(server::equals).isPresent()
                             ? accepted(new DrillBegan(at, server))
                             : new Rejected<>(
-                                    Reason.CONFLICT, "It is not the turn of %s".formatted(server));
+                                    Reason.CONFLICT, "No drill is due on %s".formatted(server));
             case DrillPlanInput.TellDrill(var server, var course, var result) ->
                     accepted(new DrillEnded(at, server, course, result));
         };

@@ -34,10 +34,10 @@ public final class EncryptionLife {
             Encryption state, Instant at, EncryptionInput input) {
         return switch (input) {
             case EncryptionInput.Choose(var on) when on == state.wanted() ->
-                    new Ignored<>("it is so already");
+                    new Ignored<>("no change");
             case EncryptionInput.Choose(var on) -> accepted(new EncryptionChosen(at, on));
             case EncryptionInput.ForgetKey(var node) when state.of(node).isEmpty() ->
-                    new Ignored<>("it has told no key");
+                    new Ignored<>("the node has not published a key");
             case EncryptionInput.ForgetKey(var node) -> {
                 var forgotten = new NodeKeyForgotten(at, node);
                 yield new Accepted<>(
@@ -49,22 +49,22 @@ public final class EncryptionLife {
             case EncryptionInput.RenewKey(var node)
                     when state.renewals().contains(node)
                             || state.of(node).flatMap(NodeKey::next).isPresent() ->
-                    new Ignored<>("it is under way");
+                    new Ignored<>("already in progress");
             case EncryptionInput.RenewKey(var node) when state.of(node).isEmpty() ->
-                    new Rejected<>(Reason.CONFLICT, "%s has told no key yet".formatted(node));
+                    new Rejected<>(Reason.CONFLICT, "%s has not published a key yet".formatted(node));
             case EncryptionInput.RenewKey(var node) -> accepted(new KeyRenewalAsked(at, node));
             case EncryptionInput.Begin _ when state.changes() > 0 ->
-                    new Ignored<>("somebody has chosen");
+                    new Ignored<>("encryption already configured");
             case EncryptionInput.Begin _ -> accepted(new EncryptionChosen(at, true));
             case EncryptionInput.Tell(var key) when state.of(key.node()).equals(Optional.of(key)) ->
-                    new Ignored<>("it is known");
+                    new Ignored<>("already known");
             case EncryptionInput.Tell(var key) -> tell(state, at, key);
             case EncryptionInput.Admit(var node, _, var key) when state.of(node).isPresent() ->
                     state.of(node).filter(known -> known.key().equals(key)).isPresent()
-                            ? new Ignored<>("it is admitted")
+                            ? new Ignored<>("already admitted")
                             : new Rejected<>(
                                     Reason.CONFLICT,
-                                    "%1$s has joined with another key. If that was this machine, remove it with 'belay server remove %1$s', and let it join under another name"
+                                    "%1$s has already joined with a different key. If that was this machine, remove it with 'belay server remove %1$s' and join again under a new name"
                                             .formatted(node));
             // It starts as all others are by then.
             case EncryptionInput.Admit(var node, var address, var key) ->
@@ -75,19 +75,19 @@ public final class EncryptionLife {
             case EncryptionInput.Close(var nodes) ->
                     state.wanted() && !state.closed() && state.isSpokenBy(nodes)
                             ? accepted(new PortsClosed(at))
-                            : new Ignored<>("not all nodes speak encrypted");
+                            : new Ignored<>("not all nodes encrypt their traffic yet");
         };
     }
 
     /** Two nodes with one key would take each other's place. */
     private static Decision<EncryptionEvent, Void> tell(Encryption state, Instant at, NodeKey key) {
         if (!key.all().allMatch(half -> KEY.matcher(half).matches())) {
-            return new Rejected<>(Reason.CONFLICT, "What %s tells is no key".formatted(key.node()));
+            return new Rejected<>(Reason.CONFLICT, "%s sent an invalid key".formatted(key.node()));
         }
         if (!IPV4.matcher(key.address()).matches()) {
             return new Rejected<>(
                     Reason.CONFLICT,
-                    "Nodes speak encrypted over IPv4 only, and the address of %s is %s"
+                    "Cluster encryption requires IPv4, but %s has the address %s"
                             .formatted(key.node(), key.address()));
         }
         return state.keys().stream()
@@ -97,7 +97,7 @@ public final class EncryptionLife {
                 .<Decision<EncryptionEvent, Void>>map(one ->
                         new Rejected<>(
                                 Reason.CONFLICT,
-                                "%s has the key of %s: its data folder is a copy. Delete tunnel/key there"
+                                "%s has the same key as %s because its data directory was copied. Delete tunnel/key from the copy"
                                         .formatted(key.node(), one.node())))
                 .orElseGet(() -> accepted(new NodeKeyTold(at, key)));
     }

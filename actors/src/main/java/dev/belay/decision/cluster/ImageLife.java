@@ -26,7 +26,7 @@ public final class ImageLife {
                     images.find(name).isPresent()
                             ? accepted(new ImageRemoved(at, name))
                             : new Rejected<>(
-                                    Reason.NOT_FOUND, "There is no image '%s'".formatted(name));
+                                    Reason.NOT_FOUND, "Image '%s' does not exist".formatted(name));
         };
     }
 
@@ -34,17 +34,17 @@ public final class ImageLife {
         var known = images.find(image.name());
         if (known.isPresent()) {
             return known.get().equals(image)
-                    ? new Ignored<>("it is there, with the same bytes")
+                    ? new Ignored<>("an identical image already exists")
                     : new Rejected<>(
                             Reason.EXISTS,
-                            "There is an image '%s' with other bytes. Remove it first, or take another name"
+                            "Image '%s' already exists with different content. Remove it first, or choose another name"
                                     .formatted(image.name()));
         }
         return images.all().size() < MOST
                 ? accepted(new ImageAdded(at, image))
                 : new Rejected<>(
                         Reason.CONFLICT,
-                        "There are %d images, and that is the most. Remove those that nobody needs"
+                        "The limit of %d images has been reached. Remove unused images first"
                                 .formatted(MOST));
     }
 

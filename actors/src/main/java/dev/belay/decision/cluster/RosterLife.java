@@ -35,7 +35,7 @@ public final class RosterLife {
 
     /** What whoever wants to change the list is told where there is none in the journal. */
     public static final String IN_CONFIGURATION =
-            "This cluster's nodes are those of cluster.nodes in belay.conf. Change that list on each node, as install.md says";
+            "This cluster uses a static node list. Edit cluster.nodes in belay.conf on every node, as described in cluster.md";
 
     private RosterLife() {}
 
@@ -43,26 +43,26 @@ public final class RosterLife {
         return switch (input) {
             case RosterInput.Establish(var founder) ->
                     roster.isFounded()
-                            ? new Ignored<>("the cluster is founded")
+                            ? new Ignored<>("cluster already created")
                             : accepted(new ClusterFounded(at, founder));
             case RosterInput _ when !roster.isFounded() ->
-                    refused("This cluster is about to be founded. Try again in a moment");
+                    refused("The cluster is still being created. Try again in a moment");
             case RosterInput.Invite _ when roster.nodes().size() >= MOST ->
                     new Rejected<>(
                             Reason.CONFLICT,
-                            "A cluster has at most %d nodes. Set up a second one".formatted(MOST));
+                            "A cluster can have at most %d nodes. Create a second cluster".formatted(MOST));
             case RosterInput.Invite _
                     when roster.invitations().stream().filter(one -> isOpen(one, at)).count()
                             >= MOST_TOKENS ->
                     new Rejected<>(
                             Reason.CONFLICT,
-                            "%d tokens wait to be used. Use one of them, or wait for an hour"
+                            "There are already %d unused join tokens. Use one of them, or wait an hour for them to expire"
                                     .formatted(MOST_TOKENS));
             case RosterInput.Invite(var hash) ->
                     accepted(new TokenMade(at, hash, at.plus(TOKEN_LASTS)));
             case RosterInput.Enter join -> join(roster, at, join);
             case RosterInput.Choose(var most) when most == roster.most() ->
-                    new Ignored<>("so many vote");
+                    new Ignored<>("voter count unchanged");
             case RosterInput.Choose(var most) -> {
                 var after = Franchise.of(roster.nodes(), roster.votes(), most);
                 yield accepted(new VotersChosen(at, most, after.nodes(), after.votes()));
@@ -91,8 +91,8 @@ public final class RosterLife {
                 && known.get().end().isAfter(at)) {
             return roster.node(join.name())
                     .filter(node -> node.address().equals(join.address()))
-                    .<Decision<RosterEvent, Void>>map(_ -> new Ignored<>("it has joined"))
-                    .orElseGet(() -> refused("This token was used by another machine"));
+                    .<Decision<RosterEvent, Void>>map(_ -> new Ignored<>("already joined"))
+                    .orElseGet(() -> refused("This token was already used by another machine"));
         }
         return refusal(roster, at, join, known)
                 .map(RosterLife::refused)
@@ -106,28 +106,28 @@ public final class RosterLife {
     /** Why a node may not join, and what to do; empty: it may. */
     private static Optional<String> refusal(
             Roster roster, Instant at, RosterInput.Enter join, Optional<Invitation> token) {
-        var another = "Get another one with 'belay server add' on a node of this cluster";
+        var another = "Create a new one by running 'belay server add' on a cluster node";
         if (token.isEmpty()) {
-            return Optional.of("This token is not one of this cluster. " + another);
+            return Optional.of("This token does not belong to this cluster. " + another);
         }
         if (token.get().usedBy().isPresent()) {
             return Optional.of(
-                    "This token was used by %s. %s".formatted(token.get().usedBy().get(), another));
+                    "This token was already used by %s. %s".formatted(token.get().usedBy().get(), another));
         }
         if (!token.get().end().isAfter(at)) {
-            return Optional.of("This token is more than an hour old. " + another);
+            return Optional.of("This token has expired (tokens are valid for one hour). " + another);
         }
         if (join.insteadOf().isPresent() && roster.node(join.insteadOf().get()).isEmpty()) {
             return Optional.of(
-                    "There is no node %s whose place could be taken. See: belay server list"
+                    "Cannot replace %s: no such node. See: belay server list"
                             .formatted(join.insteadOf().get()));
         }
         if (roster.node(join.name()).isPresent() || roster.former().contains(join.name())) {
             return Optional.of(
-                    "The name %s is that of a node that this cluster %s. Give this machine another one: belay join --name NAME"
+                    "The name %s belongs to a %s member of this cluster. Choose a different name: belay join --name NAME"
                             .formatted(
                                     join.name(),
-                                    roster.node(join.name()).isPresent() ? "has" : "had"));
+                                    roster.node(join.name()).isPresent() ? "current" : "former"));
         }
         var neighbour =
                 left(roster, join.insteadOf())
@@ -135,7 +135,7 @@ public final class RosterLife {
                         .findFirst();
         return neighbour
                 .map(node ->
-                        "The address %s is that of %s. Name this machine's own on the cluster's network: belay join --address ADDRESS"
+                        "The address %s is already used by %s. Specify this machine's address on the cluster network: belay join --address ADDRESS"
                                 .formatted(join.address(), node.name()))
                 .or(join::busy);
     }
@@ -156,14 +156,14 @@ public final class RosterLife {
             Roster roster, Instant at, ServerName name, Optional<String> busy) {
         if (roster.node(name).isEmpty()) {
             return roster.former().contains(name)
-                    ? new Ignored<>("it is removed")
-                    : new Rejected<>(Reason.NOT_FOUND, "There is no node " + name);
+                    ? new Ignored<>("already removed")
+                    : new Rejected<>(Reason.NOT_FOUND, "No such node: " + name);
         }
         if (roster.nodes().size() == 1) {
-            return refused("%s is the only node of this cluster".formatted(name));
+            return refused("%s is the only node in this cluster".formatted(name));
         }
         if (left(roster, Optional.of(name)).allMatch(Seat::witness)) {
-            return refused("%s is the only server of this cluster".formatted(name));
+            return refused("%s is the only server in this cluster".formatted(name));
         }
         if (busy.isPresent()) {
             return refused(busy.get());

@@ -53,15 +53,15 @@ public record Votes(List<ServerName> voters, List<ServerName> silent) {
         return canSpare(node)
                 ? Optional.empty()
                 : Optional.of(
-                        "Without %s, fewer than a majority of the voting nodes are left, and all VMs stand still: %s."
+                        "Without %s, the cluster loses quorum and all VMs pause, because %s."
                                 .formatted(node, why()));
     }
 
     private String why() {
         return silent.isEmpty()
-                ? "there are only %d. Add a witness".formatted(voters.size())
+                ? "it has too few voting nodes (%d). Add a witness".formatted(voters.size())
                 : silent.stream().map(ServerName::value).collect(Collectors.joining(" and "))
-                        + (silent.size() == 1 ? " does" : " do")
-                        + " not answer";
+                        + (silent.size() == 1 ? " is" : " are")
+                        + " not responding";
     }
 }

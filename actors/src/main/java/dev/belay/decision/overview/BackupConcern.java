@@ -24,25 +24,25 @@ final class BackupConcern {
     static Concern of(BackupPlan plan, Map<VmName, Condition> conditions) {
         var vm = plan.vm();
         var condition = Optional.ofNullable(conditions.get(vm));
-        var end = "end its backups: belay vm backup %s --every never".formatted(vm);
+        var end = "remove its backup schedule: belay vm backup %s --every never".formatted(vm);
         if (condition.isEmpty()) {
             return missed(
-                    plan, "There is no such VM any more.", "Restore it, or %s".formatted(end));
+                    plan, "The VM no longer exists.", "Restore it, or %s".formatted(end));
         }
         if (!condition.get().isUp() && plan.failed().isEmpty()) {
             return missed(
                     plan,
-                    "It does not run, and no server can provide its disks.",
-                    "See why with belay vm show %s, or %s".formatted(vm, end));
+                    "The VM is not running, and no server can provide its disks.",
+                    "Find the cause with belay vm show %s, or %s".formatted(vm, end));
         }
         return plan.failed()
                 .map(tried -> failed(plan, tried))
                 .orElseGet(() ->
                         missed(
                                 plan,
-                                "It was due more than %d hours ago. Belay makes one backup at a time, and none while a VM gets its second copy."
+                                "The backup was due more than %d hours ago. Backups run one at a time, and not while a VM is syncing."
                                         .formatted(BackupPlan.MISSED_AFTER.toHours()),
-                                "See how long the others take: belay vm backups"));
+                                "Check how long the other backups take: belay vm backups"));
     }
 
     private static Concern failed(BackupPlan plan, BackupTry tried) {
@@ -51,12 +51,12 @@ final class BackupConcern {
                 Optional.of(tried.ended()),
                 "The last backup of %s failed".formatted(plan.vm()),
                 tried.remark() + (tried.remark().endsWith(".") ? "" : "."),
-                "Fix the cause. Belay retries automatically; to see when: belay vm backups");
+                "Fix the cause. Belay retries automatically. To see the next attempt: belay vm backups");
     }
 
     private static Concern missed(BackupPlan plan, String why, String todo) {
         return concern(
-                plan, Optional.empty(), "A backup of %s is missed".formatted(plan.vm()), why, todo);
+                plan, Optional.empty(), "The backup of %s is overdue".formatted(plan.vm()), why, todo);
     }
 
     private static Concern concern(
@@ -64,9 +64,9 @@ final class BackupConcern {
         var newest =
                 plan.saved()
                         .map(last ->
-                                "The newest whole one is of %s."
+                                "The latest complete backup is from %s."
                                         .formatted(last.began().truncatedTo(ChronoUnit.SECONDS)))
-                        .orElse("This plan has made none yet.");
+                        .orElse("This schedule has not produced a backup yet.");
         return new Concern(
                 "backup/" + plan.vm(),
                 Kind.BACKUP,

@@ -76,8 +76,8 @@ public record Concern(
                 Kind.DRILL,
                 Urgency.NONE,
                 Optional.empty(),
-                "A drill of %s is in progress".formatted(server),
-                "It is cut off for a minute, and then rejoins automatically.",
+                "A drill is in progress on %s".formatted(server),
+                "The server is isolated for one minute and then rejoins automatically.",
                 "",
                 List.of(),
                 List.of());

@@ -71,10 +71,10 @@ final class Concerns {
                                 "cluster",
                                 Urgency.NONE,
                                 Optional.of(why.at()),
-                                "Automatic moves are disarmed",
-                                "Until %s, by %s: %s. No server is fenced, and no VM starts on another one by itself."
+                                "Automatic failover is disarmed",
+                                "Disarmed until %s by %s: %s. Belay will not fence servers or restart their VMs elsewhere."
                                         .formatted(why.until(), why.by(), why.reason()),
-                                "End it when you are done: belay arm",
+                                "When you are done, run: belay arm",
                                 ClusterView::armed,
                                 Optional.empty()))
                 .ifPresent(causes::add);
@@ -98,8 +98,8 @@ final class Concerns {
                                 "cluster",
                                 Urgency.NONE,
                                 Optional.empty(),
-                                "The API is open to all",
-                                "Whoever reaches %s can stop and delete every VM, because no token is asked for there."
+                                "The API does not require authentication",
+                                "Anyone who can reach %s can stop or delete any VM without a token."
                                         .formatted(String.join(", ", open)),
                                 "Set belay.http.token-file.",
                                 view -> view,
@@ -117,9 +117,9 @@ final class Concerns {
                         "cluster",
                         Urgency.NOW,
                         Optional.empty(),
-                        "This node hears no majority of the voting nodes",
-                        "It may be cut off, or the others are down. What it says is what it last knew. Without a majority all VMs stand still.",
-                        "Ask another node. If all say this, bring voting nodes back until more than half are up.",
+                        "This node has lost quorum",
+                        "Either this node is isolated or the other nodes are down. It shows the last known state. Without quorum, all VMs are paused.",
+                        "Check another node. If none has quorum, bring voting nodes back online until more than half are up.",
                         view -> view,
                         Optional.empty()));
     }

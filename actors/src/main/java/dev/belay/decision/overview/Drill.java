@@ -136,15 +136,15 @@ public record Drill(
     /** Why a server cannot be cut off now; a sentence. Empty: nothing would stay down. */
     public static Optional<String> refusal(SeenNode node, Seen seen, Forecast forecast) {
         if (!seen.isCurrent()) {
-            return Optional.of("The node that was asked may be cut off itself");
+            return Optional.of("The node that received this request may have lost quorum");
         }
         if (node.standing() != SeenNode.Standing.UP) {
             return Optional.of(
-                    "Only a server that is up can be cut off. %s".formatted(node.explanation()));
+                    "A drill requires a server that is up. %s".formatted(node.explanation()));
         }
         if (seen.view().disarming().isPresent()) {
             // VMs would lose their second copies, and get no new ones.
-            return Optional.of("Not while %s".formatted(seen.view().disarming().get().inWords()));
+            return Optional.of("Cannot run a drill while %s".formatted(seen.view().disarming().get().inWords()));
         }
         var lost =
                 seen.nodes().stream()
@@ -153,7 +153,7 @@ public record Drill(
                         .collect(Collectors.joining(" and "));
         if (!lost.isEmpty()) {
             return Optional.of(
-                    "Not while %s is away: a drill is for one failure at a time".formatted(lost));
+                    "Cannot run a drill with %s offline: a drill tests one failure at a time".formatted(lost));
         }
         return seen.view()
                 .votes()
@@ -163,7 +163,7 @@ public record Drill(
                                 .filter(fate -> fate.server().isEmpty())
                                 .findFirst()
                                 .map(fate ->
-                                        "%s. About %s: %s"
+                                        "%s. VM %s: %s"
                                                 .formatted(
                                                         forecast.sentence(),
                                                         fate.vm(),
@@ -253,25 +253,25 @@ public record Drill(
         return switch (stage) {
             case CUT ->
                     trials.isEmpty()
-                            ? "%s is cut off, and no VM notices".formatted(server)
-                            : "%s is cut off. Decided so far: %d of %s"
+                            ? "%s is isolated, and no VM is affected".formatted(server)
+                            : "%s is isolated. Results so far: %d of %s"
                                     .formatted(
                                             server,
                                             trials.stream()
                                                     .filter(trial -> trial.measured().isPresent())
                                                     .count(),
                                             Phrase.count(trials.size(), "VM"));
-            case RETURNING -> server + " is not cut off any more, and comes back";
+            case RETURNING -> server + " is no longer isolated and is rejoining";
             case BACK -> result();
             case AWAY ->
-                    "%s. %s is not back: look after it, and start it if its fence agent has switched it off"
+                    "%s. %s has not rejoined: check the server, and power it on if its fence agent powered it off"
                             .formatted(result(), server);
         };
     }
 
     private String result() {
         if (!isMissed) {
-            return "Nobody missed %s, so nothing was tried".formatted(server);
+            return "No node detected the isolation of %s, so failover was not tested".formatted(server);
         }
         var others =
                 trials.stream()
@@ -279,8 +279,8 @@ public record Drill(
                         .map(trial -> trial.forecast().vm())
                         .toList();
         return others.isEmpty()
-                ? "All went as was forecast"
-                : "Not as was forecast: " + Phrase.list(others);
+                ? "The drill went as predicted"
+                : "The drill did not go as predicted for " + Phrase.list(others);
     }
 
     /** The same for somebody who sees some VMs only. */

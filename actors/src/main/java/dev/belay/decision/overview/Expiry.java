@@ -24,11 +24,11 @@ public record Expiry(Instant start, Instant end) {
         boolean matters = end.isAfter(start.plus(THROWAWAY)) && now.isBefore(end.plus(NOTICE));
         return concern(
                 "token/" + name,
-                "The token " + name,
+                "API token " + name,
                 matters,
                 now,
-                "Programs cannot use it after %s.".formatted(shownEnd()),
-                "If it is still needed, create a new one with belay token create. Then: belay token remove "
+                "The token is not valid after %s.".formatted(shownEnd()),
+                "If you still need it, create a replacement with belay token create. Then run: belay token remove "
                         + name);
     }
 
@@ -38,7 +38,7 @@ public record Expiry(Instant start, Instant end) {
                 "The TLS certificate of " + node,
                 true,
                 now,
-                "Browsers and programs refuse it after %s.".formatted(shownEnd()),
+                "Browsers and API clients reject the certificate after %s.".formatted(shownEnd()),
                 remedy);
     }
 

@@ -9,13 +9,13 @@ import java.util.function.Predicate;
 /**
  * What would happen if a node died now.
  *
- * @param inShort the same in a few words that go on from "if it dies"
+ * @param inShort the same in a few words that go on from "if it fails"
  * @param why what it rests on; sentences
  * @param fates of the VMs that it would touch, in the order in which they find room
  */
 public record Forecast(
         ServerName server, String sentence, String inShort, String why, List<Fate> fates) {
-    private static final String UNTOUCHED = "no VM notices";
+    private static final String UNTOUCHED = "no VM downtime";
 
     public Forecast {
         fates = List.copyOf(fates);
@@ -33,14 +33,14 @@ public record Forecast(
 
     static Forecast lostAlready(ServerName server, String explanation) {
         return new Forecast(
-                server, server + " is lost already", "it is lost", explanation, List.of());
+                server, server + " is already down", "already down", explanation, List.of());
     }
 
     static Forecast standstill(ServerName server, String why, List<Fate> fates) {
         return new Forecast(
                 server,
-                "If %s dies now, all VMs stand still".formatted(server),
-                "all VMs stand still",
+                "If %s fails now, all VMs pause".formatted(server),
+                "all VMs pause",
                 why,
                 fates);
     }
@@ -50,16 +50,16 @@ public record Forecast(
         long boots = with(Outcome.BOOTS, fates).size();
         return new Forecast(
                 server,
-                "If %s dies now, %s"
+                "If %s fails now, %s"
                         .formatted(
                                 server,
                                 down.isEmpty()
-                                        ? "nothing stays down"
+                                        ? "no VM stays down"
                                         : Phrase.list(down)
                                                 + (down.size() == 1 ? " stays" : " stay")
                                                 + " down"),
                 inShort(down.size(), boots),
-                "%s Nothing has happened: this is what Belay would decide now."
+                "%s This is only a prediction, based on the current cluster state."
                         .formatted(
                                 boots == 0
                                         ? "No VM reboots."

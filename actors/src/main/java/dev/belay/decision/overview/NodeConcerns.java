@@ -56,9 +56,9 @@ final class NodeConcerns {
                         Kind.WITNESS,
                         Urgency.SOON,
                         name.value().equals("witness")
-                                ? "The witness does not answer"
-                                : "The witness %s does not answer",
-                        "Start it again, or mend the network to it.",
+                                ? "The witness is not responding"
+                                : "Witness %s is not responding",
+                        "Restart the witness or fix its network connection.",
                         seen -> seen.with(seen.votes().with(name, true)));
             }
             return;
@@ -69,14 +69,14 @@ final class NodeConcerns {
                     stands(
                             Urgency.SOON,
                             "Server %s is quarantined",
-                            "Find out why it was lost so often. Then let it have VMs again: belay server release "
+                            "Find out why the server keeps failing. Then release it from quarantine: belay server release "
                                     + name,
                             seen -> changed(seen, ServerView::released));
             case MAINTENANCE ->
                     stands(
                             Urgency.NONE,
-                            "Server %s is in maintenance",
-                            "End it when you are done: belay server activate " + name,
+                            "Server %s is in maintenance mode",
+                            "When you are done, run: belay server activate " + name,
                             seen ->
                                     changed(
                                             seen,
@@ -84,35 +84,35 @@ final class NodeConcerns {
             case UNREACHABLE ->
                     stands(
                             view.disarming().isPresent() ? Urgency.NOW : Urgency.NONE,
-                            "Server %s does not answer",
+                            "Server %s is not responding",
                             view.disarming().isPresent()
-                                    ? "Bring it back, or let its VMs start elsewhere: belay arm"
+                                    ? "Bring the server back online, or allow its VMs to fail over: belay arm"
                                     : "",
                             this::back);
             case FROZEN ->
                     stands(
                             Urgency.NOW,
-                            "Server %s does not answer, and neither do most others",
-                            "Repair the network, or whatever they all depend on.",
+                            "Server %s is not responding, and neither are most other servers",
+                            "Check the network and any other infrastructure that the servers share.",
                             this::back);
             case OUT_OF_REACH ->
                     stands(
                             Urgency.NOW,
-                            "Server %s is out of reach, with the other one of a pair",
-                            "Bring one of the two back.",
+                            "Server %s and its lockstep partner are unreachable",
+                            "Bring either server back online.",
                             this::back);
-            case FENCING -> stands(Urgency.NONE, "Server %s is lost", "", this::back);
+            case FENCING -> stands(Urgency.NONE, "Server %s is down", "", this::back);
             case FENCED ->
                     stands(
                             Urgency.SOON,
-                            "Server %s is lost",
-                            "Repair it and start it. It joins by itself.",
+                            "Server %s is down",
+                            "Repair and start the server. It will rejoin automatically.",
                             this::back);
             case ABSENT ->
                     stands(
                             Urgency.SOON,
-                            "Server %s never joined",
-                            "Start Belay on it.",
+                            "Server %s has never joined the cluster",
+                            "Start Belay on that server.",
                             this::back);
         }
     }
@@ -159,14 +159,14 @@ final class NodeConcerns {
                 Kind.COMPONENT,
                 "%s/%s/%s".formatted(node.name(), part.kind(), part.name()),
                 Urgency.SOON,
-                "A part of server %s is sick".formatted(node.name()),
+                "Server %s has an unhealthy component".formatted(node.name()),
                 ServerExplanation.asSentence(ServerExplanation.sick(part)),
                 switch (part.kind()) {
                     case DISK, DRIVE, MEMORY ->
-                            "Replace it. VMs that can leave it do so by themselves.";
-                    case UPLINK -> "Look at its cable, its card and the switch.";
-                    case TEMPERATURE -> "Look at its fans and at the room.";
-                    case PRESSURE -> "Move VMs away: belay vm move, or give the server more of it.";
+                            "Replace the component. VMs migrate away automatically where possible.";
+                    case UPLINK -> "Check the cable, the NIC and the switch.";
+                    case TEMPERATURE -> "Check the fans and the room temperature.";
+                    case PRESSURE -> "Migrate VMs to another server with belay vm move, or add capacity.";
                 });
     }
 
@@ -183,9 +183,9 @@ final class NodeConcerns {
                     Kind.NETWORK,
                     name.value(),
                     Urgency.SOON,
-                    "%s and %s do not hear each other".formatted(name, unheard),
-                    "Others hear both.",
-                    "Look at the network between them.");
+                    "%s and %s cannot reach each other".formatted(name, unheard),
+                    "Other nodes can reach both.",
+                    "Check the network between them.");
         }
         node.clockAhead()
                 .ifPresent(ahead ->
@@ -193,22 +193,22 @@ final class NodeConcerns {
                                 Kind.CLOCK,
                                 name.value(),
                                 Urgency.SOON,
-                                "The clock of %s is wrong, or that of the node that answers"
+                                "Clock skew between %s and this node"
                                         .formatted(name),
-                                "It is %d s %s."
+                                "The remote clock is %d s %s."
                                         .formatted(
                                                 Math.round(ahead.abs().toMillis() / 1000.0),
                                                 ahead.isNegative() ? "behind" : "ahead"),
-                                "Let NTP set them."));
+                                "Synchronize the clocks with NTP."));
         node.fenceAgentTrouble()
                 .ifPresent(why ->
                         add(
                                 Kind.FENCE_AGENT,
                                 name.value(),
                                 Urgency.SOON,
-                                "The fence agent of %s is of no use".formatted(name),
+                                "The fence agent for %s is not working".formatted(name),
                                 ServerExplanation.asSentence(why),
-                                "Mend it. Until then a failover waits for the server's lease."));
+                                "Fix the fence agent. Until then, failover waits for the server's lease to expire."));
         node.badDrill().ifPresent(this::drill);
     }
 
@@ -221,13 +221,13 @@ final class NodeConcerns {
                         Urgency.SOON,
                         Optional.of(held.at()),
                         (isRefused
-                                        ? "There was no drill of %s"
-                                        : "The last drill of %s did not go as forecast")
+                                        ? "The drill on %s could not run"
+                                        : "The last drill on %s did not go as predicted")
                                 .formatted(node.name()),
                         ServerExplanation.asSentence(held.result()),
                         (isRefused
-                                        ? "Mend that, and try it: belay drill %s"
-                                        : "See what was decided: belay vm failovers <name>. When it is mended, try again: belay drill %s")
+                                        ? "Fix the cause, then run: belay drill %s"
+                                        : "Review the timeline with belay vm failovers <name>. Fix the cause, then run: belay drill %s")
                                 .formatted(node.name()),
                         view -> view,
                         Optional.empty()));

@@ -50,7 +50,7 @@ public record Status(
         return new Status(
                 health(seen, down, bare + stopping.size() + drill.stream().count(), needing),
                 !seen.isCurrent()
-                        ? "This node may be cut off, and shows what it last knew"
+                        ? "This node may be isolated and is showing the last known state"
                         : down.isEmpty()
                                 ? drill.map(Concern::title)
                                         .orElseGet(() -> running(wanted, bare, needing, stopping))
@@ -84,18 +84,18 @@ public record Status(
             return "%s %s shutting down".formatted(Phrase.list(stopping), Phrase.are(stopping));
         }
         if (wanted == 0) {
-            return "No VM is to run";
+            return "No VMs are set to run";
         }
         if (bare > 0) {
             return bare == wanted
-                    ? "Everything runs, but nothing is protected"
-                    : "Everything runs, but %s %s not protected"
+                    ? "All VMs are running, but none is protected"
+                    : "All VMs are running, but %s %s not protected"
                             .formatted(Phrase.count(bare, "VM"), bare == 1 ? "is" : "are");
         }
         return needing == 0
-                ? "Everything runs, and everything is protected"
-                : "Everything runs and is protected, but %s somebody"
-                        .formatted(needing == 1 ? "one thing needs" : needing + " things need");
+                ? "All VMs are running and protected"
+                : "All VMs are running and protected, but %s attention"
+                        .formatted(needing == 1 ? "1 problem needs" : needing + " problems need");
     }
 
     private static String scope(Seen seen, long wanted) {
@@ -105,6 +105,6 @@ public record Status(
                 .formatted(
                         Phrase.count(wanted, "VM"),
                         Phrase.count(servers, "server"),
-                        off == 0 ? "" : ", and %d off".formatted(off));
+                        off == 0 ? "" : ", plus %d stopped".formatted(off));
     }
 }

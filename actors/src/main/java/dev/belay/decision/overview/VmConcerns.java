@@ -56,7 +56,7 @@ final class VmConcerns {
                 why,
                 urgency == Urgency.NONE
                         ? ""
-                        : "See what happened to it: belay events " + names.getFirst(),
+                        : "Check the VM's events: belay events " + names.getFirst(),
                 Cause.names(vms, conditions, true),
                 Cause.names(vms, conditions, false));
     }
@@ -81,10 +81,10 @@ final class VmConcerns {
             case STOPPING -> "shutting down";
             case REBOOTING -> "rebooting";
             case DOWN -> "down";
-            case PERHAPS_DOWN -> "perhaps down";
+            case PERHAPS_DOWN -> "possibly down";
             case STARTING -> "starting";
             case UNPROTECTED -> "not protected";
-            case SYNCING -> "getting a copy";
+            case SYNCING -> "syncing";
             case PROTECTED -> "protected";
         };
     }

@@ -94,7 +94,7 @@ public final class WhatIf {
                                 Optional.empty(),
                                 Optional.empty(),
                                 Optional.empty(),
-                                "It pauses until a majority of the voting nodes is back."))
+                                "Paused until quorum is restored."))
                 .toList();
     }
 
@@ -131,7 +131,7 @@ public final class WhatIf {
                         new ServerInput.LeaseWaited(
                                 incarnation,
                                 ServerAction.AwaitLease.FENCED,
-                                "its lease was waited out",
+                                "lease expired",
                                 Optional.empty()))) {
             if (ServerLife.decide(node.name(), state, at, news)
                     instanceof Accepted<ServerEvent, ServerAction>(var events, var actions)) {
@@ -208,7 +208,7 @@ public final class WhatIf {
             var here = isHere(Optional.of(pair.primary())) ? pair.primary() : pair.secondary();
             var other = here.equals(pair.primary()) ? pair.secondary() : pair.primary();
             if (answers(other)) {
-                next = decided(next, new VmInput.PartnerLost(other, here, "its server is lost"));
+                next = decided(next, new VmInput.PartnerLost(other, here, "its server is down"));
             }
         }
         for (var news : told.getOrDefault(name, List.of())) {

@@ -34,7 +34,7 @@ public final class CheckpointPace {
         public Bounds {
             if (shortest.compareTo(longest) > 0 || !shortest.isPositive()) {
                 throw new IllegalArgumentException(
-                        "Expected 0 < shortest <= longest, but got " + shortest + ", " + longest);
+                        "Bounds must satisfy 0 < shortest <= longest, but are " + shortest + ", " + longest);
             }
         }
 

@@ -108,7 +108,7 @@ public final class ReplicaErrands {
                                     new VmInput.RaiseFailed(
                                             runs.right(),
                                             secondary,
-                                            "it was begun and is over here already")));
+                                            "this sync attempt has already ended")));
             case Alone _ -> {
                 var next = state.refusing(secondary.epoch());
                 yield Turn.of(

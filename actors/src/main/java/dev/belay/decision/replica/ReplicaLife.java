@@ -175,7 +175,7 @@ public final class ReplicaLife {
                                     new ReplicaGone(
                                             right,
                                             Cause.STOPPED,
-                                            "it was begun and has ended here already")));
+                                            "this epoch was already started and stopped on this server")));
             case InStop s when !s.inHand() && !right.epoch().isAfter(s.right().epoch()) ->
                     stopAgain(state, s);
             case Nothing _, Runs _, Ended _, InStop _, ClearingUp _
@@ -197,7 +197,7 @@ public final class ReplicaLife {
             var failed =
                     new VmInput.ReplicaStartFailed(
                             right,
-                            "the server holds no live lease for its incarnation",
+                            "the server has no valid lease for its incarnation",
                             true,
                             true);
             return next.standing() instanceof Nothing || next.standing() instanceof Ended
@@ -227,7 +227,7 @@ public final class ReplicaLife {
         if (!inStart(state, right)) {
             return Turn.of(state);
         }
-        var timing = new Timing("storage daemon, leash and QEMU started", started.tookMs());
+        var timing = new Timing("started storage daemon, watchdog and QEMU", started.tookMs());
         return then(
                 state,
                 Turn.of(
@@ -249,7 +249,7 @@ public final class ReplicaLife {
                         state.standing(
                                 new Runs(
                                         right,
-                                        "waits for " + prepared.primary(),
+                                        "waiting for " + prepared.primary(),
                                         Optional.empty(),
                                         new ReplicaState.Follows(
                                                 prepared.primary(), Optional.of(prepared.at())))),
@@ -344,7 +344,7 @@ public final class ReplicaLife {
             case InStop s when !s.right().epoch().isAfter(right.epoch()) -> {
                 var news =
                         new ReplicaGone(
-                                s.right(), Cause.STOPPED, killed.orElse("stopped as ordered"));
+                                s.right(), Cause.STOPPED, killed.orElse("stopped on request"));
                 var commands = new ArrayList<ReplicaCommand>();
                 killed.ifPresent(
                         _ -> commands.add(new Tell(new VmInput.TroubleSeen(s.right(), killed))));
@@ -361,7 +361,7 @@ public final class ReplicaLife {
                     when !right.epoch().isAfter(state.floor()) ->
                     Turn.of(
                             state,
-                            new Tell(new ReplicaGone(right, Cause.STOPPED, "stopped as ordered")));
+                            new Tell(new ReplicaGone(right, Cause.STOPPED, "stopped on request")));
             case Nothing _, InStart _, Runs _, InStop _, ClearingUp _, Ended _ -> Turn.of(state);
         };
     }
@@ -389,7 +389,7 @@ public final class ReplicaLife {
                     runsStill(state, s, now, lockstep);
             // Its end may have been told before anybody listened: around an adoption, say.
             case Runs s when s.right().equals(right) ->
-                    ended(state, right, Cause.DIED, "its end was not seen");
+                    ended(state, right, Cause.DIED, "exit status unknown");
             case InStart s when s.right().equals(right) -> Turn.of(state);
             case InStop s when !right.epoch().isAfter(s.right().epoch()) ->
                     s.inHand() ? Turn.of(state) : stopAgain(state, s);
@@ -407,7 +407,7 @@ public final class ReplicaLife {
                                     new ReplicaGone(
                                             right,
                                             Cause.DIED,
-                                            "no process of it was found on the server")));
+                                            "process not found on the server")));
         };
     }
 

@@ -146,6 +146,6 @@ public record ComponentLife(List<Part> parts, long mostLooks) {
                 told.kind(),
                 told.name(),
                 hangs ? Health.FAILED : Health.UNKNOWN,
-                hangs ? "it does not answer" : "what looks at it does not answer");
+                hangs ? "not responding" : "the sensor is not responding");
     }
 }

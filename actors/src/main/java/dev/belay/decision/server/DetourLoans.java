@@ -41,7 +41,7 @@ public record DetourLoans(Map<Detour, Integer> silent) {
                 refusal(uplink)
                         .or(() ->
                                 ifHeard && !uplink.heard()
-                                        ? Optional.of("it does not hear the gateway either")
+                                        ? Optional.of("it cannot reach the gateway either")
                                         : Optional.empty());
         if (refusal.isEmpty()) {
             left.put(detour, 0);

@@ -184,7 +184,7 @@ public record Presence(
      */
     public Verdict judge(Duration now, boolean hasVms, Limits limits) {
         if (everUp && hasVms && isEmptied()) {
-            return new Verdict.Lost("nothing that Belay started lives there", true);
+            return new Verdict.Lost("no Belay processes are left", true);
         }
         if (missing.isEmpty()) {
             return new Verdict.Fine();
@@ -197,14 +197,14 @@ public record Presence(
             case ANSWERED ->
                     verdict(
                             isOver(now, same, TOGETHER_AGAIN),
-                            "its process answers, but does not join the cluster",
+                            "node process responds but has not joined the cluster",
                             false);
             case REFUSED ->
                     verdict(
                             isOver(now, absent, later(limits.absent(), limits.refused()))
                                     || (everUp
                                             && isOver(now, node.first().since(), limits.refused())),
-                            "its process is dead and did not come back yet",
+                            "node process exited and has not restarted",
                             true);
             case SILENT ->
                     verdict(
@@ -214,7 +214,7 @@ public record Presence(
                                                     now,
                                                     same,
                                                     back.isPresent() ? SETTLING : limits.silent())),
-                            "it is silent",
+                            "not responding",
                             false);
         };
     }
@@ -293,21 +293,21 @@ public record Presence(
 
     private String nodeInWords(ServerName server) {
         return switch (node.result()) {
-            case ANSWERED -> "the node process of " + server + " answers, but does not join";
+            case ANSWERED -> "node process on " + server + " responds but has not joined the cluster";
             case REFUSED ->
-                    "connections to the node of %s are refused: its process is dead"
+                    "connection to %s refused: the node process is not running"
                             .formatted(server);
-            case SILENT -> "no answer from the node process of " + server;
+            case SILENT -> "no response from the node process on " + server;
         };
     }
 
     private String replicasInWords(ServerName server) {
         return switch (replicas.result()) {
-            case ANSWERED -> "what " + server + " ran may live: its leashes accept connections";
+            case ANSWERED -> "VMs on " + server + " may still be running: their watchdogs accept connections";
             case REFUSED ->
-                    "connections to the replicas of %s are refused too: nothing that Belay started lives there"
+                    "connection to the VM watchdogs on %s also refused: no Belay processes are left"
                             .formatted(server);
-            case SILENT -> "no answer from the replicas of " + server + ": they may live";
+            case SILENT -> "no response from the VM watchdogs on " + server + ": VMs may still be running";
         };
     }
 }

@@ -84,9 +84,9 @@ final class ServerAdmission {
         }
         var proof =
                 rebooted
-                        ? new Proof(Proof.Kind.REBOOTED, "it came back with another boot", at)
+                        ? new Proof(Proof.Kind.REBOOTED, "the server rebooted", at)
                         : new Proof(
-                                Proof.Kind.CLEANED, "it killed everything it ran and said so", at);
+                                Proof.Kind.CLEANED, "the server reported that it killed all its VMs", at);
         var before = new ArrayList<ServerEvent>();
         if (!fenced) {
             before.add(new ServerFenced(at, old.name(), old.incarnation(), List.of()));

@@ -54,22 +54,22 @@ final class ServerCalm {
      */
     static Decision<ServerEvent, ServerAction> aged(Known s, Instant at, long number) {
         return s.losses().quarantined() || !s.losses().recent().contains(number)
-                ? new Ignored<>("it does not count any more")
+                ? new Ignored<>("this failure no longer counts")
                 : new Accepted<>(List.of(new LossForgotten(at, number)), List.of());
     }
 
     static Decision<ServerEvent, ServerAction> cooledDown(
             Live s, Instant at, Incarnation incarnation) {
         return !s.losses().quarantined() || !incarnation.equals(s.server().incarnation())
-                ? new Ignored<>("not the one that is in quarantine now")
-                : ended(at, "it was up for the whole cool-down");
+                ? new Ignored<>("not the quarantined incarnation")
+                : ended(at, "the server stayed up for the full cool-down period");
     }
 
     static Decision<ServerEvent, ServerAction> release(Known s, Instant at) {
         // Else the next loss would put one into quarantine that was just said to be well.
         return s.losses().quarantined() || !s.losses().recent().isEmpty()
-                ? ended(at, "an operator said so")
-                : new Ignored<>("it was not lost lately");
+                ? ended(at, "requested by an operator")
+                : new Ignored<>("no recent failures");
     }
 
     static Decision<ServerEvent, ServerAction> maintain(
@@ -79,13 +79,13 @@ final class ServerCalm {
             // Whoever asks again to see how far it is does not take back what they asked for.
             case ServerInput.BeginMaintenance(var restartVms)
                     when now.isPresent() && (now.get().restartVms() || !restartVms) ->
-                    new Ignored<>("it is in maintenance already");
+                    new Ignored<>("already in maintenance mode");
             case ServerInput.BeginMaintenance(var restartVms) ->
                     new Accepted<>(List.of(new MaintenanceBegan(at, restartVms)), List.of());
             case ServerInput.EndMaintenance _ ->
                     now.isPresent()
                             ? new Accepted<>(List.of(new MaintenanceEnded(at)), List.of())
-                            : new Ignored<>("it is not in maintenance");
+                            : new Ignored<>("not in maintenance mode");
         };
     }
 
@@ -103,13 +103,13 @@ final class ServerCalm {
         if (!confirm.incarnation().equals(server.incarnation())) {
             return new Rejected<>(
                     Reason.CONFLICT,
-                    "Server '%s' has been back since, as %s: nothing was done"
+                    "Confirmation rejected: server '%s' has since rejoined as incarnation %s"
                             .formatted(server.name(), server.incarnation()));
         }
         return confirm.answers()
                 ? new Rejected<>(
                         Reason.CONFLICT,
-                        "Server '%s' answers, so it is not off: nothing was done"
+                        "Confirmation rejected: server '%s' is responding, so it is not powered off"
                                 .formatted(server.name()))
                 : off.get();
     }
@@ -117,11 +117,11 @@ final class ServerCalm {
     static List<Evidence> word(Instant at, ServerState.Server server) {
         return List.of(
                 new Evidence(
-                        at, "operator", "a person confirmed that " + server.name() + " is off"));
+                        at, "operator", "an operator confirmed that " + server.name() + " is powered off"));
     }
 
     static Proof proof(Instant at) {
-        return new Proof(Proof.Kind.PERSON, "a person confirmed that it is off", at);
+        return new Proof(Proof.Kind.PERSON, "an operator confirmed that the server is powered off", at);
     }
 
     private static Decision<ServerEvent, ServerAction> ended(Instant at, String why) {

@@ -44,40 +44,40 @@ final class ServerDoubt {
         return switch (input) {
             // It may have been held up on its way, and its server dead since.
             case ServerInput.Join join when isAgain(s, join) ->
-                    new Ignored<>("whether it is back has to be heard from here");
+                    new Ignored<>("the coordinator has not seen the server return");
             case ServerInput.Join join ->
                     ServerAdmission.next(at, s, join, ServerReservations.vms(s.live()));
             case ServerInput.Lost lost when !lost.incarnation().equals(server.incarnation()) ->
-                    new Ignored<>("news of another incarnation than " + server.incarnation());
+                    new Ignored<>("not about the current incarnation " + server.incarnation());
             case ServerInput.Lost lost when !mayBeFenced(lost) -> letBe(s, at, lost);
             case ServerInput.Lost lost when lost.haste() == ServerInput.Haste.AT_ONCE ->
                     ServerLife.lose(s.live(), at, lost.evidence());
-            case ServerInput.Lost _ -> new Ignored<>("its lease is waited out");
+            case ServerInput.Lost _ -> new Ignored<>("waiting for the lease to expire");
             case ServerInput.Heard(var incarnation) when incarnation.equals(server.incarnation()) ->
                     heard(s, at);
-            case ServerInput.Heard _ -> new Ignored<>("another incarnation was heard");
+            case ServerInput.Heard _ -> new Ignored<>("a different incarnation responded");
             case ServerInput.LeaseWaited waited
                     when !waited.incarnation().equals(server.incarnation())
                             || waited.doubt() != s.number() ->
-                    new Ignored<>("of another doubt");
+                    new Ignored<>("refers to an earlier suspicion");
             case ServerInput.LeaseWaited waited ->
                     waited.look()
                             .map(look ->
                                     mayBeFenced(look)
                                             ? fence(s, at, waited.detail(), look)
                                             : letBe(s, at, look))
-                            .orElseGet(() -> ended(s, at, "it is not lost any more"));
+                            .orElseGet(() -> ended(s, at, "the server no longer appears to be down"));
             case ServerInput.Leaves leaves -> ServerLife.leave(s.live(), at, leaves);
             case ServerInput.AgentAnswered _ -> new Ignored<>("not being fenced");
             case ServerInput.Reserve reserve ->
-                    ServerReservations.refuse(reserve, server.name(), "it does not answer now");
+                    ServerReservations.refuse(reserve, server.name(), "currently not responding");
             case ServerInput.Release release -> ServerReservations.release(s.live(), at, release);
             case ServerInput.AskStanding ask ->
                     ServerLife.standing(server, at, ask, Optional.empty());
             case ServerInput.ComponentsTold told -> ServerLife.components(s.live(), at, told);
             case ServerInput.LacksTold told -> ServerLife.lacks(s.live(), at, told);
             case ServerInput.LossAged(var number) -> ServerCalm.aged(s, at, number);
-            case ServerInput.CooledDown _ -> new Ignored<>("it does not answer now");
+            case ServerInput.CooledDown _ -> new Ignored<>("currently not responding");
             case ServerInput.EndQuarantine _ -> ServerCalm.release(s, at);
             case ServerInput.Maintain wish -> ServerCalm.maintain(s, at, wish);
             case ServerInput.ConfirmOff confirm ->
@@ -104,7 +104,7 @@ final class ServerDoubt {
     private static Decision<ServerEvent, ServerAction> heard(Doubted s, Instant at) {
         var events = new ArrayList<ServerEvent>();
         var actions = new ArrayList<ServerAction>();
-        events.add(end(s, at, "it was heard again"));
+        events.add(end(s, at, "the server responded again"));
         if (s.maintenance().isEmpty()) {
             ServerCalm.count(s.losses(), at, events, actions);
         }
@@ -123,10 +123,10 @@ final class ServerDoubt {
         return ServerCalm.isMass(lost) && lost.armed()
                 ? new Accepted<>(
                         List.of(
-                                end(s, at, "most servers do not answer"),
+                                end(s, at, "most servers are not responding"),
                                 new FreezeBegan(at, lost.vanished(), lost.before())),
                         coolDown(s, s.losses().quarantined()))
-                : ended(s, at, "it is not to be fenced now");
+                : ended(s, at, "fencing is currently not allowed");
     }
 
     private static Decision<ServerEvent, ServerAction> ended(Doubted s, Instant at, String why) {

@@ -10,7 +10,7 @@ public final class ServerExplanation {
 
     /** Why a server gets no new VMs; goes on from "server alpha:". */
     public static String quarantined(ServerName server) {
-        return "it is quarantined: lost %d times within an hour. Until it has been up for the cool-down, or you say so (belay server release %s), it gets only VMs that no other server can take"
+        return "it is quarantined after failing %d times within an hour. Until it stays up for the cool-down period or you release it (belay server release %s), it only accepts VMs that no other server can host"
                 .formatted(Losses.LIMIT, server);
     }
 
@@ -28,12 +28,12 @@ public final class ServerExplanation {
     private static String state(Component part) {
         var state = part.health() == Health.FAILED ? " has failed" : " is degraded";
         return switch (part.kind()) {
-            case DISK -> "the disk under " + part.name() + state;
+            case DISK -> "the disk holding " + part.name() + state;
             case UPLINK -> "the uplink of " + part.name() + state;
             case MEMORY -> "the memory at " + part.name() + state;
-            case TEMPERATURE -> part.name() + " is too hot";
-            case DRIVE -> "the drive " + part.name() + state;
-            case PRESSURE -> "there is too little " + part.name();
+            case TEMPERATURE -> part.name() + " is overheating";
+            case DRIVE -> "drive " + part.name() + state;
+            case PRESSURE -> "there is not enough " + part.name();
         };
     }
 
@@ -44,12 +44,12 @@ public final class ServerExplanation {
 
     /** Why a server that does not answer is not fenced, and what to do; one sentence and more. */
     public static String frozen(ServerName server) {
-        return "More than half of the servers vanished at once, which is more likely the network than all of them, so none is fenced. When they come back, all goes on by itself. If this one is certainly off, say so: belay server confirm-off %s --yes-i-checked"
+        return "Fencing is suspended because more than half of the servers became unreachable at the same time, which suggests a network failure. The cluster recovers automatically when they return. If you are certain that this server is powered off, run: belay server confirm-off %s --yes-i-checked"
                 .formatted(server);
     }
 
     /** Why a server is not fenced of which nothing can start elsewhere; sentences. */
     public static String outOfReach() {
-        return "Pair out of reach: it may still run there, by each other's word, and nobody else has its disks, so neither is fenced. It goes on when they are back. If one of them is certainly off, say so: belay server confirm-off <server> --yes-i-checked";
+        return "The lockstep pair is unreachable but may still be running the VM, and no other server has its disks, so neither server is fenced. The VM recovers when they return. If you are certain that one is powered off, run: belay server confirm-off <server> --yes-i-checked";
     }
 }

@@ -167,6 +167,6 @@ public final class ServerHistory {
 
     private static IllegalStateException damaged(ServerState state, ServerEvent event) {
         return new IllegalStateException(
-                "Expected a state that fits the stored event " + event + ", but found " + state);
+                "Stored event " + event + " cannot be applied to state " + state);
     }
 }

@@ -76,7 +76,7 @@ public final class ServerLife {
             case ServerInput.AgentAnswered _ -> ignored("never admitted");
             case ServerInput.Reserve reserve ->
                     ServerReservations.refuse(
-                            reserve, name, "it was never admitted to the cluster");
+                            reserve, name, "never admitted to the cluster");
             case ServerInput.Release _ -> ignored("never admitted");
             case ServerInput.AskStanding _ -> ignored("never admitted");
             case ServerInput.ComponentsTold _ -> ignored("never admitted");
@@ -104,16 +104,16 @@ public final class ServerLife {
             case ServerInput.Join join ->
                     ServerAdmission.next(at, s, join, ServerReservations.vms(s));
             case ServerInput.Lost lost when !lost.incarnation().equals(server.incarnation()) ->
-                    ignored("news of another incarnation than " + server.incarnation());
+                    ignored("not about the current incarnation " + server.incarnation());
             // It may be back before its lease runs out; whatever comes of it has to wait anyway.
             case ServerInput.Lost lost when !lost.armed() ->
-                    ignored("automatic moves are disarmed, so it is not fenced");
+                    ignored("not fenced because automatic failover is disarmed");
             case ServerInput.Lost lost when ServerCalm.isMass(lost) ->
                     s.freeze().isPresent()
-                            ? ignored("frozen already")
+                            ? ignored("fencing is already suspended")
                             : accepted(new FreezeBegan(at, lost.vanished(), lost.before()));
             case ServerInput.Lost lost when lost.inVain() ->
-                    ignored("all that runs there are halves of pairs out of reach");
+                    ignored("the server only runs unreachable lockstep pairs");
             case ServerInput.Lost lost when lost.haste() == ServerInput.Haste.AT_ONCE ->
                     lose(s, at, lost.evidence());
             case ServerInput.Lost lost -> ServerDoubt.begin(s, at, lost);
@@ -140,20 +140,20 @@ public final class ServerLife {
     static Decision<ServerEvent, ServerAction> components(
             Live s, Instant at, ServerInput.ComponentsTold told) {
         if (!told.incarnation().equals(s.server().incarnation())) {
-            return ignored("news of another incarnation than " + s.server().incarnation());
+            return ignored("not about the current incarnation " + s.server().incarnation());
         }
         return told.components().equals(s.components())
-                ? ignored("known already")
+                ? ignored("already known")
                 : accepted(new ServerEvent.ComponentsChanged(at, told.components()));
     }
 
     static Decision<ServerEvent, ServerAction> lacks(
             Live s, Instant at, ServerInput.LacksTold told) {
         if (!told.incarnation().equals(s.server().incarnation())) {
-            return ignored("news of another incarnation than " + s.server().incarnation());
+            return ignored("not about the current incarnation " + s.server().incarnation());
         }
         return told.lacks().equals(s.lacks())
-                ? ignored("known already")
+                ? ignored("already known")
                 : accepted(new ServerEvent.LacksChanged(at, told.lacks()));
     }
 
@@ -177,7 +177,7 @@ public final class ServerLife {
             Live s, Instant at, ServerInput.Leaves leaves) {
         var server = s.server();
         if (!leaves.incarnation().equals(server.incarnation())) {
-            return ignored("news of another incarnation than " + server.incarnation());
+            return ignored("not about the current incarnation " + server.incarnation());
         }
         var proved = prove(server, ServerReservations.vms(s), at, farewell(at));
         var events = new ArrayList<ServerEvent>();
@@ -187,7 +187,7 @@ public final class ServerLife {
     }
 
     private static Proof farewell(Instant at) {
-        return new Proof(Proof.Kind.CLEANED, "it was shut down, and ended all that it ran", at);
+        return new Proof(Proof.Kind.CLEANED, "the server stopped all its VMs and shut down", at);
     }
 
     /**
@@ -206,12 +206,12 @@ public final class ServerLife {
         var server = s.server();
         return switch (input) {
             case ServerInput.Join join -> ServerAdmission.next(at, s, join, s.vms());
-            case ServerInput.Lost _ -> ignored("being fenced already");
-            case ServerInput.Heard _ -> ignored("being fenced already");
+            case ServerInput.Lost _ -> ignored("already being fenced");
+            case ServerInput.Heard _ -> ignored("already being fenced");
             case ServerInput.Leaves(var incarnation)
                     when incarnation.equals(server.incarnation()) ->
                     prove(server, s.vms(), at, farewell(at));
-            case ServerInput.Leaves _ -> ignored("of another fencing");
+            case ServerInput.Leaves _ -> ignored("refers to a different fencing operation");
             case ServerInput.LeaseWaited(var incarnation, var doubt, var detail, _)
                     when incarnation.equals(server.incarnation())
                             && doubt == ServerAction.AwaitLease.FENCED ->
@@ -223,22 +223,22 @@ public final class ServerLife {
                                     Proof.Kind.LEASE,
                                     detail + s.agentFailure().map(": "::concat).orElse(""),
                                     at));
-            case ServerInput.LeaseWaited _ -> ignored("of another fencing");
+            case ServerInput.LeaseWaited _ -> ignored("refers to a different fencing operation");
             case ServerInput.AgentAnswered answer
                     when !answer.incarnation().equals(server.incarnation()) ->
-                    ignored("of another fencing");
+                    ignored("refers to a different fencing operation");
             case ServerInput.AgentAnswered(_, var off, var detail)
                     when off && s.agentFailure().isEmpty() ->
                     prove(server, s.vms(), at, new Proof(Proof.Kind.AGENT, detail, at));
             case ServerInput.AgentAnswered(_, _, var detail) ->
                     s.agentFailure().isPresent()
-                            ? ignored("the agent's failure is known")
+                            ? ignored("fence agent failure already recorded")
                             : accepted(new FenceAgentFailed(at, detail));
             case ServerInput.Reserve reserve ->
-                    ServerReservations.refuse(reserve, server.name(), "it is being fenced");
+                    ServerReservations.refuse(reserve, server.name(), "being fenced");
             case ServerInput.Release _ -> ignored("reservations end with the incarnation");
-            case ServerInput.ComponentsTold _ -> ignored("it is lost");
-            case ServerInput.LacksTold _ -> ignored("it is lost");
+            case ServerInput.ComponentsTold _ -> ignored("already down");
+            case ServerInput.LacksTold _ -> ignored("already down");
             case ServerInput.AskStanding ask ->
                     standing(
                             server,
@@ -248,11 +248,11 @@ public final class ServerLife {
                                     new VmInput.ServerLost(
                                             server.name(), server.incarnation(), s.evidence())));
             case ServerInput.LossAged(var number) -> ServerCalm.aged(s, at, number);
-            case ServerInput.CooledDown _ -> ignored("it is lost");
+            case ServerInput.CooledDown _ -> ignored("already down");
             case ServerInput.EndQuarantine _ -> ServerCalm.release(s, at);
             case ServerInput.Maintain wish -> ServerCalm.maintain(s, at, wish);
             case ServerInput.ConfirmOff confirm ->
-                    ServerCalm.confirmed(s, confirm, () -> ignored("being fenced already"));
+                    ServerCalm.confirmed(s, confirm, () -> ignored("already being fenced"));
         };
     }
 
@@ -262,10 +262,10 @@ public final class ServerLife {
         return switch (input) {
             case ServerInput.Join join when voids(s, join) -> distrust(s, at);
             case ServerInput.Join join -> ServerAdmission.next(at, s, join, List.of());
-            case ServerInput.Lost _ -> ignored("fenced already");
-            case ServerInput.Heard _ -> ignored("fenced already");
-            case ServerInput.Leaves _ -> ignored("fenced already");
-            case ServerInput.LeaseWaited _ -> ignored("proved already");
+            case ServerInput.Lost _ -> ignored("already fenced");
+            case ServerInput.Heard _ -> ignored("already fenced");
+            case ServerInput.Leaves _ -> ignored("already fenced");
+            case ServerInput.LeaseWaited _ -> ignored("fencing already confirmed");
             // It says more than the lease did: of one of two in lockstep that proves nothing.
             case ServerInput.AgentAnswered(var incarnation, var off, var detail)
                     when off
@@ -274,13 +274,13 @@ public final class ServerLife {
                     accepted(
                             new FencingProved(
                                     at, incarnation, new Proof(Proof.Kind.AGENT, detail, at)));
-            case ServerInput.AgentAnswered _ -> ignored("proved already");
+            case ServerInput.AgentAnswered _ -> ignored("fencing already confirmed");
             case ServerInput.Reserve reserve ->
                     ServerReservations.refuse(
-                            reserve, server.name(), "it is fenced and has not come back");
+                            reserve, server.name(), "fenced and has not rejoined");
             case ServerInput.Release _ -> ignored("reservations ended with the incarnation");
-            case ServerInput.ComponentsTold _ -> ignored("it is lost");
-            case ServerInput.LacksTold _ -> ignored("it is lost");
+            case ServerInput.ComponentsTold _ -> ignored("already down");
+            case ServerInput.LacksTold _ -> ignored("already down");
             case ServerInput.AskStanding ask ->
                     standing(
                             server,
@@ -290,7 +290,7 @@ public final class ServerLife {
                                     new VmInput.FenceProved(
                                             server.name(), server.incarnation(), s.proof())));
             case ServerInput.LossAged(var number) -> ServerCalm.aged(s, at, number);
-            case ServerInput.CooledDown _ -> ignored("it is lost");
+            case ServerInput.CooledDown _ -> ignored("already down");
             case ServerInput.EndQuarantine _ -> ServerCalm.release(s, at);
             case ServerInput.Maintain wish -> ServerCalm.maintain(s, at, wish);
             case ServerInput.ConfirmOff confirm ->
@@ -304,7 +304,7 @@ public final class ServerLife {
                                                             at,
                                                             server.incarnation(),
                                                             ServerCalm.proof(at)))
-                                            : ignored("proved already"));
+                                            : ignored("fencing already confirmed"));
         };
     }
 
@@ -329,8 +329,8 @@ public final class ServerLife {
                         at,
                         server.incarnation(),
                         s.proof().kind() == Proof.Kind.PERSON
-                                ? "it spoke after a person had confirmed that it is off"
-                                : "it spoke after its fence agent had confirmed that it is off, so the agent is not believed"),
+                                ? "the server responded after an operator had confirmed it was off"
+                                : "the server responded after its fence agent had confirmed it was off, so the agent is not trusted"),
                 ServerAction.AwaitLease.of(server, ServerAction.AwaitLease.FENCED),
                 new ServerAction.TellClean(server.name(), server.incarnation(), true));
     }
@@ -349,7 +349,7 @@ public final class ServerLife {
             Server server, Instant at, ServerInput.AskStanding ask, Optional<VmInput> news) {
         if (server.incarnation().isAfter(ask.incarnation())) {
             // Succession needed a proof, whatever it was.
-            var proof = new Proof(Proof.Kind.CLEANED, "it has a newer incarnation", at);
+            var proof = new Proof(Proof.Kind.CLEANED, "the server has a newer incarnation", at);
             return tell(
                     new ServerAction.TellVm(
                             ask.vm(),

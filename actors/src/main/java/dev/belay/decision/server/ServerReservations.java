@@ -24,7 +24,7 @@ final class ServerReservations {
         var server = s.server();
         var held = s.reservations().get(reserve.vm());
         if (held != null && held.epoch().isAfter(reserve.epoch())) {
-            return new Ignored<>("it keeps memory for " + held.epoch() + ", which is newer");
+            return new Ignored<>("memory is reserved for " + held.epoch() + ", which is newer");
         }
         var reserved =
                 new ServerAction.TellVm(
@@ -43,7 +43,7 @@ final class ServerReservations {
             return refuse(
                     reserve,
                     server.name(),
-                    "it has %d MiB free of %d, and %d are needed"
+                    "only %d MiB of %d MiB free, %d MiB needed"
                             .formatted(free, server.memoryMiB(), reserve.memoryMiB()));
         }
         return new Accepted<>(

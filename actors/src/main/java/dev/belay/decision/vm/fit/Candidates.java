@@ -106,9 +106,9 @@ public final class Candidates {
                 new Refusal(
                         server.name(),
                         vm.spec().isPinned()
-                                ? "its local disk is on %s; if you moved it, delete the VM and create it anew"
+                                ? "the VM's local disk is on %s (if you moved the disk, delete and recreate the VM)"
                                         .formatted(newest)
-                                : "its disk there is not up to date; only %s has the newest"
+                                : "its disk copy is outdated, and up-to-date disks are only on %s"
                                         .formatted(newest),
                         false));
     }
@@ -150,21 +150,21 @@ public final class Candidates {
                 .filter(right -> Rights.isAt(right, server.name(), server.incarnation()))
                 .findFirst()
                 .map(_ ->
-                        "its earlier copy there has to end first. If that lasts, ask on that server: belay doctor");
+                        "the VM's previous instance is still stopping. If this persists, run belay doctor on that server");
     }
 
     static Optional<String> unfit(Placement wish, int memoryMiB, ServerView server) {
         if (!wish.allows(server.name())) {
-            return Optional.of("the VM may not run there (placement.only)");
+            return Optional.of("excluded by placement.only");
         }
         if (!server.live()) {
-            return Optional.of("it is fenced and has not come back");
+            return Optional.of("fenced and has not rejoined");
         }
         if (!server.answers()) {
             return Optional.of(
                     server.frozen()
-                            ? "it does not answer, as most servers, so none is fenced"
-                            : "it does not answer");
+                            ? "not responding, and fencing is suspended because most servers are unreachable"
+                            : "not responding");
         }
         if (server.maintenance().isPresent()) {
             return Optional.of(ServerExplanation.maintained(server.name()));
@@ -174,7 +174,7 @@ public final class Candidates {
         }
         if (server.freeMiB() < memoryMiB) {
             return Optional.of(
-                    "it has %d MiB free of %d, and %d are needed"
+                    "only %d MiB of %d MiB free, %d MiB needed"
                             .formatted(server.freeMiB(), server.memoryMiB(), memoryMiB));
         }
         return Optional.empty();
@@ -184,7 +184,7 @@ public final class Candidates {
     public static Optional<String> gone(ServerName candidate, ClusterView view) {
         var server = view.server(candidate).filter(ServerView::answers);
         if (server.isEmpty()) {
-            return Optional.of("it does not answer");
+            return Optional.of("not responding");
         }
         return view.isEmptied(candidate)
                 ? Optional.of(ServerExplanation.maintained(candidate))

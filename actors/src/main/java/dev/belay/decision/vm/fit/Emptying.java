@@ -139,14 +139,14 @@ public final class Emptying {
     public static String why(Vm vm, RunRight leaving, ClusterView view) {
         var server = leaving.server();
         if (vm.isToLeave(server)) {
-            return "it was asked to go to server " + vm.place().orElseThrow();
+            return "migration requested to server " + vm.place().orElseThrow();
         }
         return view.isEmptied(server)
                 ? why(server)
                 : view.sick(server, vm.spec())
                         .map(part ->
-                                "on server %s %s".formatted(server, ServerExplanation.sick(part)))
-                        .orElseGet(() -> "it was to leave server " + server);
+                                "on server %s, %s".formatted(server, ServerExplanation.sick(part)))
+                        .orElseGet(() -> "migrating away from server " + server);
     }
 
     public static String why(RunRight leaving) {

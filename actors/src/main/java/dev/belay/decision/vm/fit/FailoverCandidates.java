@@ -73,7 +73,7 @@ public final class FailoverCandidates {
                                         !holders.getOrDefault(path, spec.name())
                                                 .equals(spec.name()))
                                 .map(path ->
-                                        "VM '%s' has the file of its disk '%s', %s."
+                                        "VM '%s' is already using the file for disk '%s' (%s)."
                                                 .formatted(holders.get(path), disk.name(), path)))
                 .toList();
     }

@@ -115,7 +115,7 @@ public final class PairFit {
         return vm.place()
                 .filter(place -> purpose != PairPurpose.MIRROR && !place.equals(server.name()))
                 .map(place ->
-                        new Refusal(server.name(), "the VM is to go to server " + place, false));
+                        new Refusal(server.name(), "the VM is migrating to server " + place, false));
     }
 
     /**
@@ -142,7 +142,7 @@ public final class PairFit {
                 .map(part ->
                         new Refusal(
                                 other.name(),
-                                "it is no better off: " + ServerExplanation.sick(part),
+                                "also unhealthy: " + ServerExplanation.sick(part),
                                 false));
     }
 
@@ -167,8 +167,8 @@ public final class PairFit {
     static Optional<Refusal> first(
             PairPurpose purpose, ServerName name, Optional<ServerView> server) {
         return server.map(known -> unfit(purpose, known))
-                .orElse(Optional.of("nothing is known of that server yet"))
-                .map(why -> new Refusal(name, "it runs there, but " + why, false));
+                .orElse(Optional.of("the server's status is not known yet"))
+                .map(why -> new Refusal(name, "the VM is running there, but " + why, false));
     }
 
     /** What speaks against {@code second} for a VM that runs on {@code first}. */
@@ -183,7 +183,7 @@ public final class PairFit {
             return Optional.empty();
         }
         if (server.qemu().isEmpty()) {
-            return Optional.of("it has not told yet which QEMU it has");
+            return Optional.of("the server has not reported its QEMU version yet");
         }
         return purpose == PairPurpose.LOCKSTEP ? server.qemu().get().unproven() : Optional.empty();
     }
@@ -193,23 +193,23 @@ public final class PairFit {
         var other = second.qemu().orElseThrow();
         if (!one.version().equals(other.version())) {
             return Optional.of(
-                    "it runs QEMU %s, and %s %s: a running VM needs the same on both"
+                    "has QEMU %s but %s has %s, and the versions must match"
                             .formatted(other.version(), first.name(), one.version()));
         }
         if (!one.machine().equals(other.machine())) {
             return Optional.of(
-                    "its VMs are machines of type %s, and those of %s %s: a running VM needs the same on both (belay.qemu.machine)"
+                    "uses machine type %s but %s uses %s, and the types must match (belay.qemu.machine)"
                             .formatted(other.machine(), first.name(), one.machine()));
         }
         if (!one.accelerator().equals(other.accelerator())) {
             return Optional.of(
-                    "its VMs run by %s, and those of %s by %s: a running VM needs the same on both (belay.qemu.accel, /dev/kvm)"
+                    "uses accelerator %s but %s uses %s, and the accelerators must match (belay.qemu.accel, /dev/kvm)"
                             .formatted(other.accelerator(), first.name(), one.accelerator()));
         }
         // The guest has looked at its CPU once, and would go on with another one.
         if (!one.cpu().equals(other.cpu())) {
             return Optional.of(
-                    "its VMs see the CPU %s, and those of %s %s: a running VM needs the same on both (belay.qemu.cpu; a model that both servers have)"
+                    "uses CPU model %s but %s uses %s, and the models must match (set belay.qemu.cpu to a model that both servers support)"
                             .formatted(other.cpu(), first.name(), one.cpu()));
         }
         return Optional.empty();

@@ -52,7 +52,7 @@ public final class RoomForAll {
 
     private static Map<VmName, Shortage> whenLost(
             ServerName lost, List<Present> vms, ClusterView view) {
-        var here = List.of(new Refusal(lost, "it is lost", true));
+        var here = List.of(new Refusal(lost, "already down", true));
         var found = new HashMap<VmName, Shortage>();
         var placed = new ArrayList<VmName>();
         var left = view;

@@ -112,7 +112,7 @@ public final class VmPriority {
                 .map(other ->
                         new Refusal(
                                 server.name(),
-                                "its room is left to VM '%s' of higher priority for now"
+                                "its free memory is being held for higher-priority VM '%s'"
                                         .formatted(other),
                                 false));
     }

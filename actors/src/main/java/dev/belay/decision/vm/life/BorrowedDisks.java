@@ -85,10 +85,10 @@ final class BorrowedDisks {
             case VmInput.Tick _ ->
                     isSick(s.vm(), s.right(), now)
                                     && Candidates.gone(holder.server(), now.view()).isEmpty()
-                            ? VmSteps.ignored("waiting for " + holder.server() + "'s word")
+                            ? VmSteps.ignored("waiting for " + holder.server() + " to reply")
                             : stayHere(steps, List.of());
             case VmInput.BackOffOver _ ->
-                    VmSteps.ignored("waiting for " + holder.server() + "'s word");
+                    VmSteps.ignored("waiting for " + holder.server() + " to reply");
             default -> VmPair.asRunning(s, now, input);
         };
     }
@@ -125,7 +125,7 @@ final class BorrowedDisks {
         // The server that says so now says it again.
         if (!Candidates.mayBeGranted(now.view(), primary)
                 || !Candidates.mayBeGranted(now.view(), holder)) {
-            return Optional.of(VmSteps.ignored("one of the two servers may be lost"));
+            return Optional.of(VmSteps.ignored("one of the two servers may be down"));
         }
         return Optional.of(
                 steps.add(new VmEvent.OwnDiskLeft(now.at(), primary, holder, why))
@@ -141,8 +141,8 @@ final class BorrowedDisks {
             Running s, RunRight lender, Context now, VmInput input) {
         return switch (input) {
             case VmInput.DiskFailed(var right, _, _) when right.equals(s.right()) ->
-                    Optional.of(VmSteps.ignored("it has left its own disks"));
-            case VmInput.DiskSilent _ -> Optional.of(VmSteps.ignored("it has left its own disks"));
+                    Optional.of(VmSteps.ignored("the local disk copy is no longer in use"));
+            case VmInput.DiskSilent _ -> Optional.of(VmSteps.ignored("the local disk copy is no longer in use"));
             case VmInput.PartnerLost(var claimant, var partner, var why)
                     when claimant.equals(s.right()) && partner.equals(lender) ->
                     Optional.of(end(new VmSteps(now, s), s.right(), lender, why).accepted());
@@ -150,19 +150,19 @@ final class BorrowedDisks {
             case VmInput.GuestSent(var primary, var to)
                     when primary.equals(s.right()) && to.equals(lender) ->
                     Optional.of(
-                            end(new VmSteps(now, s), primary, lender, "it had left already")
+                            end(new VmSteps(now, s), primary, lender, "the guest had already been migrated")
                                     .accepted());
             case VmInput.PartnerLost _, VmInput.PairRaised _ ->
-                    Optional.of(VmSteps.ignored("it goes on over the disks of " + lender));
+                    Optional.of(VmSteps.ignored("running on the disks of " + lender));
             // The disks answer again, or are lost; nothing else helps the guest.
             case VmInput.ReplicaHung(var right, _) when right.equals(lender) ->
-                    Optional.of(VmSteps.ignored("there is no other copy of its disks"));
+                    Optional.of(VmSteps.ignored("there is no other disk copy"));
             case VmInput.Tick _ when s.vm().pursuit().failures() == 0 ->
                     Optional.of(follow(new VmSteps(now, s), s, lender).accepted());
             case VmInput.BackOffOver(var epoch) when epoch.equals(s.vm().epoch()) ->
                     Optional.of(follow(new VmSteps(now, s), s, lender).accepted());
             case VmInput.Tick _, VmInput.BackOffOver _, VmInput.Settled _ ->
-                    Optional.of(VmSteps.ignored("it goes on over the disks of " + lender));
+                    Optional.of(VmSteps.ignored("running on the disks of " + lender));
             default ->
                     VmSolo.trouble(input, lender)
                             .map(why ->
@@ -174,7 +174,7 @@ final class BorrowedDisks {
         return VmRecovery.stopToRestart(
                 steps,
                 right,
-                "%s, and it lost the copy on server %s: %s"
+                "%s, and the mirror on server %s was lost: %s"
                         .formatted(why(steps, right), lender.server(), why),
                 true);
     }
@@ -183,7 +183,7 @@ final class BorrowedDisks {
     private static String why(VmSteps steps, RunRight right) {
         return steps.now().view().sick(right.server(), steps.vm().spec()).isPresent()
                 ? Emptying.why(steps.vm(), right, steps.now().view())
-                : "it left its disk on server %s".formatted(right.server());
+                : "the VM stopped using its disk copy on server %s".formatted(right.server());
     }
 
     // ---- to the server that has its disks
@@ -205,7 +205,7 @@ final class BorrowedDisks {
         if (!s.vm().isWanted()
                 || !Candidates.canWin(now.view(), s.right())
                 || !Candidates.canWin(now.view(), lender)) {
-            return Optional.of(new Refusal(lender.server(), "it does not answer now", false));
+            return Optional.of(new Refusal(lender.server(), "currently not responding", false));
         }
         var view = now.view();
         return PairFit.refusal(
@@ -234,7 +234,7 @@ final class BorrowedDisks {
             case VmInput.GuestSent _
                     when Candidates.lives(now.view(), lender)
                             && !Candidates.canWin(now.view(), lender) ->
-                    VmSteps.ignored("its server does not answer now");
+                    VmSteps.ignored("the target server is not responding");
             case VmInput.GuestSent(var primary, var to)
                     when primary.equals(s.primary()) && to.equals(lender) ->
                     sent(steps, s, lender).accepted();
@@ -251,7 +251,7 @@ final class BorrowedDisks {
             case VmInput.Tick _ when now.view().isEmptied(lender.server()) ->
                     stay(steps, s, Emptying.why(lender)).accepted();
             case VmInput.Tick _, VmInput.BackOffOver _ ->
-                    VmSteps.ignored("it is on its way to server " + lender.server());
+                    VmSteps.ignored("migrating to server " + lender.server());
             default -> asRunning(s, now, input);
         };
     }
@@ -259,10 +259,10 @@ final class BorrowedDisks {
     private static VmSteps sent(VmSteps steps, Copying s, RunRight lender) {
         if (!Candidates.canWin(steps.now().view(), lender)) {
             return end(
-                    stay(steps, s, "its server does not answer now"),
+                    stay(steps, s, "the target server is not responding"),
                     s.primary(),
                     lender,
-                    "it does not answer now");
+                    "currently not responding");
         }
         VmRecovery.begin(steps, s.primary(), why(steps, s.primary()), false);
         return VmSolo.solo(steps, lender, s.primary(), why(steps, s.primary()));
@@ -288,7 +288,7 @@ final class BorrowedDisks {
         if (!(decision instanceof Accepted<VmEvent, VmAction> more)) {
             return decision;
         }
-        var steps = stay(new VmSteps(now, s), s, "it comes to something else first");
+        var steps = stay(new VmSteps(now, s), s, "interrupted by another operation");
         steps.addAll(more);
         return steps.accepted();
     }

@@ -36,11 +36,11 @@ final class VmChanges {
             return conflict("VM '%s' is being deleted".formatted(wish.name()));
         }
         if (wish.equals(vm.spec())) {
-            return VmSteps.ignored("it is so already");
+            return VmSteps.ignored("no change");
         }
         if (change.from().filter(from -> !from.equals(vm.spec())).isPresent()) {
             return conflict(
-                    "VM '%s' was changed by somebody else just now; look at it, then repeat yours"
+                    "VM '%s' was just changed by someone else. Review it and try again"
                             .formatted(wish.name()));
         }
         var level = VmLevels.refusal(wish, wish.level());
@@ -70,12 +70,12 @@ final class VmChanges {
         var fixed = fixed(spec, wish);
         if (!fixed.isEmpty()) {
             return conflict(
-                    "VM '%1$s' is not stopped, and its %2$s can change only then: belay vm stop %1$s --wait, then this again, then belay vm start %1$s"
+                    "VM '%1$s' must be stopped to change its %2$s. Run belay vm stop %1$s --wait, repeat this change, then run belay vm start %1$s"
                             .formatted(wish.name(), String.join(", ", fixed)));
         }
         if (!(state instanceof Running || state instanceof Copying || state instanceof Lockstep)) {
             return conflict(
-                    "VM '%s' is just on its way to another state; repeat it in a moment"
+                    "VM '%s' is changing state. Try again in a moment"
                             .formatted(wish.name()));
         }
         boolean otherMedia = !wish.cdroms().equals(spec.cdroms());
@@ -89,7 +89,7 @@ final class VmChanges {
                         .findFirst();
         if (outside.isPresent()) {
             return conflict(
-                    "VM '%s' is on %s now, and placement.only does not name that"
+                    "VM '%s' is currently on %s, which is not listed in placement.only"
                             .formatted(wish.name(), outside.get().server()));
         }
         var atOnce = wish.at(spec.level());
@@ -108,14 +108,14 @@ final class VmChanges {
     /** Two copies of a guest would read different things for a moment, or for ever. */
     private static Optional<String> whyNoOtherMedia(Present state) {
         if (state instanceof Copying s && s.purpose() == PairPurpose.MIGRATION) {
-            return Optional.of("VM '%s' is just moving to another server; repeat it in a moment");
+            return Optional.of("VM '%s' is being live-migrated. Try again in a moment");
         }
         boolean isPair =
                 state instanceof Lockstep
                         || (state instanceof Copying s && s.purpose() == PairPurpose.LOCKSTEP);
         return isPair
                 ? Optional.of(
-                        "VM '%1$s' runs on two servers in lockstep, and no medium can be changed on both at the same moment: belay vm protect %1$s --level component --wait, then this again, then belay vm protect %1$s --level system")
+                        "Cannot change an ISO while VM '%1$s' is in lockstep, because both instances would have to switch at the same instant. Run belay vm protect %1$s --level component --wait, repeat this change, then run belay vm protect %1$s --level system")
                 : Optional.empty();
     }
 
@@ -123,11 +123,11 @@ final class VmChanges {
     private static List<String> fixed(VmSpec now, VmSpec wish) {
         var fields = new ArrayList<String>();
         add(fields, "memory", now.memoryMiB() == wish.memoryMiB());
-        add(fields, "processors", now.cpus() == wish.cpus());
+        add(fields, "CPUs", now.cpus() == wish.cpus());
         add(fields, "disks", now.disks().equals(wish.disks()));
-        add(fields, "network cards", now.nics().equals(wish.nics()));
+        add(fields, "NICs", now.nics().equals(wish.nics()));
         add(fields, "kernel", now.boot().equals(wish.boot()));
-        add(fields, "time to shut down", now.shutdown().seconds() == wish.shutdown().seconds());
+        add(fields, "shutdown timeout", now.shutdown().seconds() == wish.shutdown().seconds());
         add(fields, "latency budget", now.latencyBudgetMillis().equals(wish.latencyBudgetMillis()));
         add(fields, "guest agent", now.guestAgent() == wish.guestAgent());
         add(fields, "screen", now.hasScreen() == wish.hasScreen());

@@ -55,7 +55,7 @@ final class VmCreation {
         if (spec.mirroredDisks().stream()
                 .noneMatch(k -> old.contains(spec.disks().get(k).name()))) {
             return refused(
-                    "The earlier VM '%s' had the mirrored disks %s, and the specification names none of them"
+                    "The previous VM '%s' had the mirrored disks %s, but the specification lists none of them"
                             .formatted(whose, String.join(", ", old)));
         }
         var steps = created(state, now, spec, wish.start());
@@ -81,12 +81,12 @@ final class VmCreation {
 
     private static String unknown(VmName vm, Optional<Epoch> of, List<Remains> all) {
         if (all.isEmpty()) {
-            return "No earlier VM '%s' left mirrored disks that Belay knows of; create it without them"
+            return "No orphaned disks from a previous VM '%s' were found. Create the VM without old disks"
                     .formatted(vm);
         }
-        return "%s earlier VMs '%s' left mirrored disks; say whose, like --with-old-disks=%s: %s"
+        return "%s previous VMs named '%s' left orphaned disks. Select one, for example with --with-old-disks=%s: %s"
                 .formatted(
-                        of.map(epoch -> "None is " + epoch + ". These").orElse("Several"),
+                        of.map(epoch -> "No match for " + epoch + ". These").orElse("Several"),
                         vm,
                         all.getFirst().last(),
                         all.stream().map(VmCreation::words).collect(Collectors.joining("; ")));

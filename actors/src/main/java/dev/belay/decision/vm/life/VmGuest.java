@@ -41,7 +41,7 @@ final class VmGuest {
         if (Rights.isNotKnownToRun(s)
                 || !Rights.right(s).equals(Optional.of(seen.right()))
                 || known.equals(seen.what())) {
-            return VmSteps.ignored("that is known, or over");
+            return VmSteps.ignored("already known or resolved");
         }
         return new VmSteps(now, s)
                 .add(

@@ -42,7 +42,7 @@ public final class VmLevels {
     private static Optional<Rejected<VmEvent, VmAction>> secureBoot(VmSpec spec) {
         return spec.firmware() == Firmware.UEFI_SECURE
                 ? refused(
-                        "Level SYSTEM cannot carry Secure Boot: its keys lie in a flash memory that checkpoints leave out, and after a failover the VM might never boot again. Choose level COMPONENT, or write firmware: uefi")
+                        "Level SYSTEM does not support Secure Boot: checkpoints exclude the flash memory that holds the keys, so the VM could become unbootable after a failover. Use level COMPONENT, or set firmware: uefi")
                 : Optional.empty();
     }
 
@@ -51,12 +51,12 @@ public final class VmLevels {
                 spec.disks().stream().filter(disk -> disk.kind() != DiskKind.MIRRORED).findFirst();
         if (alone.isPresent()) {
             return refused(
-                    "Level %s needs a copy of each disk on both servers, but disk '%s' is %s: create the VM with disks of kind MIRRORED, or leave it at RESTART"
+                    "Level %s requires mirrored disks, but disk '%s' is %s. Create the VM with disks of kind MIRRORED, or use level RESTART"
                             .formatted(level, alone.get().name(), alone.get().kind()));
         }
         if (spec.placement().only().stream().distinct().count() == 1) {
             return refused(
-                    "Level %s needs two servers, but placement.only names %s alone: name another one, or leave the VM at RESTART"
+                    "Level %s requires two servers, but placement.only lists only %s. Add another server, or use level RESTART"
                             .formatted(level, spec.placement().only().getFirst()));
         }
         return Optional.empty();
@@ -70,7 +70,7 @@ public final class VmLevels {
             return Optional.empty();
         }
         return Optional.of(
-                "Clients cannot reach it at %s: level system drops IPv6. Give it an IPv4 address, or lower its level (belay vm protect %s --level component)."
+                "Clients cannot reach the VM at %s because level system drops IPv6. Give it an IPv4 address, or lower its level (belay vm protect %s --level component)."
                         .formatted(spec.address().orElse("its address"), spec.name()));
     }
 
@@ -80,13 +80,13 @@ public final class VmLevels {
             return Optional.empty();
         }
         var many = new ArrayList<String>();
-        many(spec.cpus(), "processors", many);
+        many(spec.cpus(), "CPUs", many);
         many(spec.disks().size(), "disks", many);
-        many(spec.nics().size(), "network cards", many);
+        many(spec.nics().size(), "NICs", many);
         return many.isEmpty()
                 ? Optional.empty()
                 : Optional.of(
-                        "Lockstep was tried with %d processors, disks and network cards at most, and it has %s: see it fail over before you rely on that."
+                        "Lockstep has been tested with up to %d each of CPUs, disks and NICs, but this VM has %s. Test failover before relying on it."
                                 .formatted(TRIED, String.join(" and ", many)));
     }
 
@@ -103,7 +103,7 @@ public final class VmLevels {
     static Decision<VmEvent, VmAction> protect(Present state, VmSteps steps, Level level) {
         var spec = state.vm().spec();
         if (spec.level() == level) {
-            return VmSteps.ignored("its level is %s already".formatted(level));
+            return VmSteps.ignored("level is already %s".formatted(level));
         }
         var refusal = refusal(spec, level);
         if (refusal.isPresent()) {
@@ -115,7 +115,7 @@ public final class VmLevels {
         steps.add(new VmEvent.LevelChanged(steps.now().at(), level));
         return switch (steps.state()) {
             case Copying s ->
-                    VmPair.giveUp(steps, s, "the level is %s now".formatted(level), false)
+                    VmPair.giveUp(steps, s, "protection level changed to %s".formatted(level), false)
                             .accepted();
             case Lockstep s when !s.vm().wantsPair() -> VmSolo.windDown(steps, s).accepted();
             case GoingSolo _ -> steps.accepted();

@@ -71,7 +71,7 @@ public final class VmLife {
             // A server that keeps memory in vain says so again and again until it is told.
             case Present s when input instanceof VmInput.Reserved reserved && !needs(s, reserved) ->
                     VmSteps.tell(new VmAction.Release(reserved.server(), reserved.epoch()));
-            case Stopped _ -> VmSteps.ignored("stopped: nothing of this VM is expected to happen");
+            case Stopped _ -> VmSteps.ignored("the VM is stopped");
             case Waiting s -> whenWaiting(s, now, input);
             case Placing s -> whenPlacing(s, now, input);
             case Starting s -> whenStarting(s, now, input);
@@ -91,7 +91,7 @@ public final class VmLife {
             case VmInput.Create wish -> VmCreation.create(s, now, wish);
             case VmInput.CreateWithDisks wish -> VmCreation.create(s, now, wish);
             case VmInput.Request _ ->
-                    new Rejected<>(Reason.NOT_FOUND, "There is no VM of this name");
+                    new Rejected<>(Reason.NOT_FOUND, "No such VM");
             // It was deleted, so nothing of it may run: what turns up was left by a server that was
             // away then.
             case VmInput.ReplicaSeen(var right) when !right.epoch().isAfter(s.last()) ->
@@ -119,18 +119,18 @@ public final class VmLife {
                     VmInput.RaiseOverdue _,
                     VmInput.Settled _,
                     VmInput.Tick _ ->
-                    VmSteps.ignored("there is no such VM");
+                    VmSteps.ignored("no such VM");
         };
     }
 
     /** A replica turned up: of the newest right it is expected, of an older one it must go. */
     private static Decision<VmEvent, VmAction> seen(Present state, RunRight right) {
         if (expected(state).contains(right)) {
-            return VmSteps.ignored("it is the one that should run");
+            return VmSteps.ignored("this is the expected instance");
         }
         return right.epoch().isAfter(state.vm().epoch())
                 ? VmSteps.ignored(
-                        "an epoch that was never given: nothing is known about it, nothing is done")
+                        "this epoch was never granted")
                 : VmSteps.tell(new VmAction.StopReplica(right, true));
     }
 
@@ -187,9 +187,9 @@ public final class VmLife {
                                     new VmSteps(now, s)
                                             .step(
                                                     server
-                                                            + " keeps "
+                                                            + " reserved "
                                                             + s.vm().spec().memoryMiB()
-                                                            + " MiB for it"),
+                                                            + " MiB of memory"),
                                     new RunRight(s.vm().spec().name(), epoch, server, incarnation))
                             .accepted();
             case VmInput.ReservationRefused(var server, var epoch, var why)
@@ -211,8 +211,8 @@ public final class VmLife {
                                             .accepted())
                             .orElseGet(() ->
                                     VmSteps.ignoredNews(
-                                            "waiting for " + s.candidate() + "'s word", input));
-            default -> VmSteps.ignoredNews("waiting for " + s.candidate() + "'s word", input);
+                                            "waiting for " + s.candidate() + " to reply", input));
+            default -> VmSteps.ignoredNews("waiting for " + s.candidate() + " to reply", input);
         };
     }
 
@@ -250,16 +250,16 @@ public final class VmLife {
                     when Rights.proves(proved, s.lost())
                             && Rights.mayLiveOn(s.vm(), proved.proof()) ->
                     VmSteps.ignored(
-                            "its lease is over, but it may live by the other one of its pair");
+                            "the lease expired, but the lockstep partner may be keeping the instance alive");
             case VmInput.FenceProved proved when Rights.proves(proved, s.lost()) ->
                     VmRecovery.proved(new VmSteps(now, s), s.lost(), proved.proof()).accepted();
             default ->
                     VmMirror.whenFailingOver(s, now, input)
                             .orElseGet(() ->
                                     VmSteps.ignoredNews(
-                                            "waiting for the proof that nothing of "
+                                            "waiting for confirmation that "
                                                     + s.lost()
-                                                    + " runs",
+                                                    + " has stopped",
                                             input));
         };
     }
@@ -276,7 +276,7 @@ public final class VmLife {
                     VmPlacement.pursue(new VmSteps(now, s), List.of()).accepted();
             case VmInput.FenceProved proved when Rights.proves(proved, s.last()) ->
                     VmPlacement.pursue(new VmSteps(now, s), List.of()).accepted();
-            default -> VmSteps.ignoredNews("pausing before the next try", input);
+            default -> VmSteps.ignoredNews("waiting to retry", input);
         };
     }
 

@@ -73,11 +73,11 @@ final class VmMirror {
                     Optional.of(
                             Candidates.mayBeGranted(now.view(), claimant)
                                     ? drop(steps, s.right(), why).accepted()
-                                    : VmSteps.ignored("its server is lost, or may be"));
+                                    : VmSteps.ignored("its server is down or suspect"));
             case VmInput.PartnerLost(var claimant, _, _) when claimant.equals(holder) ->
                     Optional.of(
                             VmSteps.ignored(
-                                    "what writes to it says itself when it misses it: a copy of disks does not go on alone"));
+                                    "a mirror cannot take over; only the primary may report a lost partner"));
             case VmInput.DiskFailed(var right, var disk, var why)
                     when right.equals(s.right()) && PairFit.isMirrorEnough(s.vm()) ->
                     BorrowedDisks.leaveOwn(
@@ -91,10 +91,10 @@ final class VmMirror {
                                             Emptying.sickDisk(holder.server(), now.view())
                                                     .isEmpty())
                                     .flatMap(_ -> BorrowedDisks.leaveOwn(steps, right, holder, why))
-                                    .orElseGet(() -> VmSteps.ignored("no other disks will do")));
+                                    .orElseGet(() -> VmSteps.ignored("no usable mirror")));
             case VmInput.PairRaised(var primary, var secondary, _)
                     when primary.equals(s.right()) && secondary.equals(holder) ->
-                    Optional.of(VmSteps.ignored("its mirror is stored already"));
+                    Optional.of(VmSteps.ignored("mirror already recorded"));
             case VmInput.Settled(var epoch)
                     when epoch.equals(holder.epoch()) && s.vm().pursuit().failures() > 0 ->
                     // A mirror does not mend what kept the VM from leaving this server.
@@ -132,7 +132,7 @@ final class VmMirror {
      */
     static VmSteps insteadOfMirror(VmSteps steps, Running s) {
         if (PairFit.mayTake(steps.vm(), PairPurpose.LOCKSTEP, s.right(), steps.now().view())) {
-            return leave(steps, s, "it is to run on two servers");
+            return leave(steps, s, "replacing the mirror with a lockstep secondary");
         }
         var asked = Candidates.asked(steps.vm().pursuit().refusals());
         SecondServer.refused(steps, PairPurpose.LOCKSTEP, s.right(), asked);
@@ -159,7 +159,7 @@ final class VmMirror {
                         new VmSteps(now, s)
                                 .add(
                                         new VmEvent.MirrorEnded(
-                                                now.at(), s.lost(), holder, "it has ended"))
+                                                now.at(), s.lost(), holder, "the mirror has stopped"))
                                 .act(new VmAction.Release(holder.server(), holder.epoch()))
                                 .accepted());
     }

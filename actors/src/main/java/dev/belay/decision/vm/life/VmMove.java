@@ -34,19 +34,19 @@ final class VmMove {
         var here = runsAt(state);
         if (here.isEmpty() || !vm.isWanted()) {
             return refused(
-                    "VM '%s' does not run now. Where it starts is up to its 'placement'"
+                    "VM '%s' is not running. To control where it starts, set its 'placement'"
                             .formatted(vm.spec().name()));
         }
         if (here.get().server().equals(to)) {
             return vm.place().isPresent()
                     ? asked(state, now, Optional.empty())
-                    : VmSteps.ignored("it runs there already");
+                    : VmSteps.ignored("already running there");
         }
         return whyNot(state, here.get(), now, to)
                 .map(why ->
                         refused(
-                                "Server %s cannot take VM '%s' now: %s"
-                                        .formatted(to, vm.spec().name(), why)))
+                                "Cannot migrate VM '%s' to server %s: %s"
+                                        .formatted(vm.spec().name(), to, why)))
                 .orElseGet(() -> asked(state, now, Optional.of(to)));
     }
 
@@ -63,15 +63,15 @@ final class VmMove {
             Present state, RunRight here, Context now, ServerName to) {
         var vm = state.vm();
         if (now.view().server(to).isEmpty()) {
-            return Optional.of("the cluster has no such server");
+            return Optional.of("no such server in this cluster");
         }
         if (vm.spec().isPinned()) {
-            return Optional.of("its local disk is on server " + here.server());
+            return Optional.of("the VM's local disk is on server " + here.server());
         }
         if (state instanceof Lockstep s && s.secondary().server().equals(to)) {
             return Candidates.canWin(now.view(), s.secondary())
                     ? Optional.empty()
-                    : Optional.of("it does not answer");
+                    : Optional.of("not responding");
         }
         var purpose =
                 vm.spec().level() == Level.SYSTEM ? PairPurpose.LOCKSTEP : PairPurpose.MIGRATION;

@@ -77,9 +77,9 @@ final class VmPair {
                     Candidates.gone(s.candidate(), now.view())
                             .map(why -> lookElsewhere(s, now, why))
                             .orElseGet(() ->
-                                    VmSteps.ignored("waiting for " + s.candidate() + "'s word"));
+                                    VmSteps.ignored("waiting for " + s.candidate() + " to reply"));
             case VmInput.BackOffOver _ ->
-                    VmSteps.ignored("it is looking for a second server already");
+                    VmSteps.ignored("already looking for a second server");
             default -> asRunning(s, now, input);
         };
     }
@@ -151,7 +151,7 @@ final class VmPair {
                     when isOf(s, primary, secondary)
                             && !(Candidates.mayBeGranted(now.view(), primary)
                                     && Candidates.mayBeGranted(now.view(), secondary)) ->
-                    VmSteps.ignored("one of the two servers is lost");
+                    VmSteps.ignored("one of the two servers is down");
             case VmInput.LockstepSeen(var primary, var secondary)
                     when isOf(s, primary, secondary) ->
                     lockstep(new VmSteps(now, s), s);
@@ -159,7 +159,7 @@ final class VmPair {
                     giveUp(
                                     new VmSteps(now, s),
                                     s,
-                                    "its server has not said for %d s that it is up to date and that both servers hear each other"
+                                    "the second server did not confirm within %d s that it is in sync and connected to the primary"
                                             .formatted(SEEN_WITHIN.toSeconds()),
                                     false)
                             .accepted();
@@ -177,7 +177,7 @@ final class VmPair {
                     giveUp(
                                     new VmSteps(now, s),
                                     s,
-                                    "they lost each other before both were up to date: " + why,
+                                    "the servers lost contact before the sync completed: " + why,
                                     false)
                             .accepted();
             case VmInput.Tick _ when Emptying.isInVain(s, now.view()) ->
@@ -192,9 +192,9 @@ final class VmPair {
                                     new VmSteps(now, s),
                                     s,
                                     s.purpose() == PairPurpose.MIGRATION
-                                            ? "server %s is in use again"
+                                            ? "server %s is back in service"
                                                     .formatted(s.primary().server())
-                                            : "it is to have another one now",
+                                            : "the VM now needs a different copy",
                                     false)
                             .accepted();
             default -> {
@@ -206,7 +206,7 @@ final class VmPair {
                         .map(why -> giveUp(new VmSteps(now, s), s, why, false).accepted())
                         .orElseGet(() ->
                                 VmSteps.ignoredNews(
-                                        "%s follows %s".formatted(s.secondary(), s.primary()),
+                                        "%s is syncing from %s".formatted(s.secondary(), s.primary()),
                                         input));
             }
         };
@@ -265,7 +265,7 @@ final class VmPair {
      */
     private static VmSteps migrated(VmSteps steps, Copying s) {
         if (!Candidates.canWin(steps.now().view(), s.secondary())) {
-            return giveUp(steps, s, "its server does not answer now", false);
+            return giveUp(steps, s, "the target server is not responding", false);
         }
         var why = Emptying.why(s.vm(), s.primary(), steps.now().view());
         VmRecovery.beginPlanned(steps, s.primary(), why);
@@ -300,7 +300,7 @@ final class VmPair {
 
     /** The secondary is no help before lockstep, so the VM goes on like one on a single server. */
     private static Decision<VmEvent, VmAction> primaryFails(Copying s, Context now, VmInput input) {
-        var why = "the primary failed before lockstep";
+        var why = "the primary failed before the sync completed";
         var decision = VmRunning.whenRunning(new Running(s.vm(), s.primary()), now, input);
         if (!(decision instanceof Accepted<VmEvent, VmAction> more)) {
             return giveUp(new VmSteps(now, s), s, why, false).accepted();

@@ -49,7 +49,7 @@ final class VmPlacement {
         if (candidate.isPresent()) {
             var server = candidate.get().name();
             return steps.step(
-                            "chose %s to run it%s"
+                            "selected %s to run the VM%s"
                                     .formatted(server, though(vm.spec(), candidate.get())))
                     .add(new VmEvent.PlacementTried(steps.now().at(), server, asked))
                     .act(new VmAction.Reserve(server, vm.epoch().next(), vm.spec().memoryMiB()));
@@ -71,10 +71,10 @@ final class VmPlacement {
 
     private static String though(VmSpec spec, ServerView server) {
         return server.quarantined()
-                ? ", though it is quarantined: no other server can"
+                ? " although it is quarantined (no other server is available)"
                 : server.sick(spec)
                         .map(part ->
-                                ", though %s: no better server can"
+                                " although %s (no healthier server is available)"
                                         .formatted(ServerExplanation.sick(part)))
                         .orElse("");
     }
@@ -112,7 +112,7 @@ final class VmPlacement {
                                                         new Failover.Step(
                                                                 now.at(),
                                                                 now.where(),
-                                                                "not wanted any more: stays stopped",
+                                                                "stop requested, so the VM will not restart",
                                                                 -1))))));
         // A replica that lost is ended first, so that nothing of it is left behind.
         if (steps.vm().deleting() && !steps.vm().ending().isEmpty()) {
@@ -131,7 +131,7 @@ final class VmPlacement {
      */
     static VmSteps grant(VmSteps steps, RunRight right) {
         return steps.step(
-                        "granted %s to %s%s"
+                        "granted epoch %s to %s%s"
                                 .formatted(right.epoch(), right.server(), right.incarnation()))
                 .add(new VmEvent.RightGranted(steps.now().at(), right))
                 .act(Actions.start(steps.vm(), right));

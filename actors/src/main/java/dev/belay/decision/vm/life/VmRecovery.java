@@ -48,14 +48,14 @@ public final class VmRecovery {
                                 : proved(lost, right, proved.proof()))
                         .accepted();
             }
-            default -> VmSteps.ignoredNews("of " + right, input);
+            default -> VmSteps.ignoredNews("tracking " + right, input);
         };
     }
 
     static VmSteps started(VmSteps steps, RunRight right, String detail, List<Timing> timings) {
         var now = steps.now();
         timed(steps, right, timings);
-        steps.step("runs on " + right.server() + ": " + detail)
+        steps.step("running on " + right.server() + ": " + detail)
                 .add(new VmEvent.VmStarted(now.at(), right, detail));
         steps.vm()
                 .failover()
@@ -86,7 +86,7 @@ public final class VmRecovery {
     static VmSteps startFailed(VmSteps steps, VmInput.ReplicaStartFailed failure) {
         var right = failure.right();
         var why = failure.why();
-        steps.step("could not start on " + right.server() + ": " + why)
+        steps.step("failed to start on " + right.server() + ": " + why)
                 .add(end(steps, right, why, true, failure.neverRan()));
         // A VM that fails on every server would do so again at once, over and over.
         return failure.elsewhere() && steps.vm().failures() <= TRIES_HERE
@@ -123,7 +123,7 @@ public final class VmRecovery {
                         right,
                         describe(cause, detail),
                         isFailure(cause, steps.vm().isWanted())));
-        endMirror(steps, right, "what wrote to both has ended");
+        endMirror(steps, right, "the VM has stopped");
         if (steps.vm().desired() == Desired.STOPPED || steps.vm().deleting()) {
             return VmPlacement.rest(steps.act(new VmAction.Release(right.server(), right.epoch())));
         }
@@ -152,9 +152,9 @@ public final class VmRecovery {
         var right = was.right();
         boolean unwanted = was.vm().desired() == Desired.STOPPED || was.vm().deleting();
         boolean asked = was.elsewhere() && !was.kill();
-        steps.step("ended on " + right.server())
+        steps.step("stopped on " + right.server())
                 .add(end(steps, right, detail, !unwanted && !asked, neverRan));
-        endMirror(steps, right, "what wrote to both has ended");
+        endMirror(steps, right, "the VM has stopped");
         if (unwanted) {
             return VmPlacement.rest(steps.act(new VmAction.Release(right.server(), right.epoch())));
         }
@@ -162,31 +162,31 @@ public final class VmRecovery {
             return here(steps, right);
         }
         if (was.elsewhere()) {
-            return leave(steps, right, "its disk failed there");
+            return leave(steps, right, "the VM's disk failed there");
         }
         return steps.vm().failures() <= 1 ? here(steps, right) : pause(steps, right);
     }
 
     /** The journal refuses the server's incarnation; what runs there is unknown until proved. */
     static VmSteps lost(VmSteps steps, RunRight right, List<Evidence> evidence) {
-        begin(steps, right, "server " + right.server() + " is lost", true);
+        begin(steps, right, "server " + right.server() + " is down", true);
         shutMirrorOut(steps);
         steps.steps(
                 evidence.stream()
                         .map(seen -> new Step(seen.at(), seen.where(), seen.what(), -1))
                         .toList());
         return steps.step(
-                        "fenced %s%s in the journal: no right and no lease for it any more"
+                        "fenced %s%s in the cluster log: it can no longer renew its lease or start VMs"
                                 .formatted(right.server(), right.incarnation()))
                 .act(new VmAction.AskStanding(right.server(), right.incarnation()));
     }
 
     static VmSteps proved(VmSteps steps, RunRight right, Proof proof) {
         steps.step(
-                        "nothing runs on %s%s any more: %s"
+                        "fencing of %s%s confirmed: %s"
                                 .formatted(right.server(), right.incarnation(), proof.detail()))
                 .add(new VmEvent.LossProved(steps.now().at(), right, proof));
-        endMirror(steps, right, "what wrote to both has ended");
+        endMirror(steps, right, "the VM has stopped");
         return VmPlacement.pursue(steps, List.of());
     }
 
@@ -199,7 +199,7 @@ public final class VmRecovery {
         var refusal =
                 new Refusal(
                         last.server(),
-                        "it failed there %d times in a row".formatted(steps.vm().failures()),
+                        "the VM failed there %d times in a row".formatted(steps.vm().failures()),
                         true);
         var view = steps.now().view();
         boolean elsewhere =
@@ -228,7 +228,7 @@ public final class VmRecovery {
             return VmPlacement.pursue(steps, List.of());
         }
         if (!Candidates.hasNewest(steps.vm(), last.server())) {
-            return leave(steps, last, "its disk failed there");
+            return leave(steps, last, "the VM's disk failed there");
         }
         var shunned = Emptying.shunned(steps.vm(), last, steps.now().view());
         if (shunned.isPresent()) {
@@ -250,7 +250,7 @@ public final class VmRecovery {
         var pause =
                 Duration.ofSeconds(
                         Math.min(30, 1L << Math.min(5, Math.max(0, steps.vm().failures() - 2))));
-        return steps.step("pauses %d s before the next try".formatted(pause.toSeconds()))
+        return steps.step("waiting %d s before the next attempt".formatted(pause.toSeconds()))
                 .add(new VmEvent.BackOffBegan(steps.now().at(), last, pause))
                 .act(new VmAction.WakeAfter(pause, last.epoch()));
     }
@@ -277,8 +277,8 @@ public final class VmRecovery {
 
     static String describe(Cause cause, String detail) {
         return switch (cause) {
-            case DIED -> "QEMU ended: " + detail;
-            case LEASE -> "the leash killed it because the lease ran out: " + detail;
+            case DIED -> "QEMU exited: " + detail;
+            case LEASE -> "the watchdog killed QEMU because the lease expired: " + detail;
             case POWERED_OFF -> VmHistory.SWITCHED_OFF;
             case STOPPED -> "stopped: " + detail;
         };

@@ -33,13 +33,13 @@ final class VmRequests {
             case VmInput.Create _, VmInput.CreateWithDisks _ ->
                     new Rejected<>(
                             Reason.EXISTS,
-                            "There is a VM named '%s' already; to change it: belay vm change -f <file>"
+                            "A VM named '%s' already exists. To change it: belay vm change -f <file>"
                                     .formatted(name));
             case VmInput.Change change -> VmChanges.change(state, new VmSteps(now, state), change);
             case VmInput.Start _ when state.vm().deleting() ->
                     new Rejected<>(Reason.CONFLICT, "VM '%s' is being deleted".formatted(name));
             case VmInput.Start _ when state.vm().desired() == Desired.RUNNING ->
-                    VmSteps.ignored("it is desired to run already");
+                    VmSteps.ignored("start already requested");
             case VmInput.Start _ -> start(new VmSteps(now, state));
             case VmInput.Stop(var kill) -> stop(state, new VmSteps(now, state), kill);
             case VmInput.Protect(var level) ->
@@ -49,7 +49,7 @@ final class VmRequests {
             case VmInput.Delete(var force) when !force && !(state instanceof Stopped) ->
                     new Rejected<>(
                             Reason.CONFLICT,
-                            "VM '%s' is not stopped; stop it first, or delete it with force"
+                            "VM '%s' is not stopped. Stop it first, or force the deletion"
                                     .formatted(name));
             case VmInput.Delete _ -> end(state, wish(new VmSteps(now, state), true), true);
         };
@@ -64,7 +64,7 @@ final class VmRequests {
     private static Decision<VmEvent, VmAction> stop(Present state, VmSteps steps, boolean kill) {
         boolean already = state.vm().desired() == Desired.STOPPED;
         if (already && !(kill && canHurry(state))) {
-            return VmSteps.ignored("it is desired to be stopped already");
+            return VmSteps.ignored("stop already requested");
         }
         return end(state, wish(steps, state.vm().deleting()), kill);
     }
@@ -106,11 +106,11 @@ final class VmRequests {
                             kill);
             case Copying s when kill ->
                     stopReplica(
-                            VmPair.giveUp(steps, s, "as the user desires", true),
+                            VmPair.giveUp(steps, s, "requested by the user", true),
                             s.primary(),
                             true);
             // The guest is asked when nothing but itself holds it up any more.
-            case Copying s -> VmPair.giveUp(steps, s, "as the user desires", false).accepted();
+            case Copying s -> VmPair.giveUp(steps, s, "requested by the user", false).accepted();
             case Lockstep s ->
                     (kill ? VmSolo.kill(steps, s) : VmSolo.windDown(steps, s)).accepted();
             case GoingSolo s when kill -> stopReplica(steps, s.winner(), true);

@@ -34,7 +34,7 @@ final class VmRunning {
                     VmRecovery.stopToRestart(
                                     new VmSteps(now, s),
                                     right,
-                                    "the guest's kernel panicked",
+                                    "guest kernel panic",
                                     false)
                             .accepted();
             case VmInput.GuestSwitchedOff(var right) when right.equals(s.right()) ->

@@ -53,12 +53,12 @@ final class VmSolo {
             case VmInput.PartnerLost(var claimant, var partner, _)
                     when isOf(s, claimant, partner) && isAtFault(s, now, claimant) ->
                     VmSteps.ignored(
-                            "its own disk has failed, and %s may be well".formatted(partner));
+                            "its own disk has failed, and %s may be healthy".formatted(partner));
             // The claimant speaks, so it is there.
             case VmInput.PartnerLost(var claimant, var partner, var why)
                     when isOf(s, claimant, partner)
                             && Candidates.mayBeGranted(now.view(), claimant) ->
-                    failover(s, now, claimant, "%s lost its partner: %s".formatted(claimant, why))
+                    failover(s, now, claimant, "%s lost contact with its partner: %s".formatted(claimant, why))
                             .accepted();
             case VmInput.HandOver(var primary, var secondary, var asked)
                     when primary.equals(s.primary())
@@ -75,9 +75,9 @@ final class VmSolo {
             case VmInput.GuestPanicked(var right)
                     when right.equals(s.primary()) && Candidates.mayBeGranted(now.view(), right) ->
                     VmRecovery.stopToRestart(
-                                    chooseFirst(now, s, "the guest's kernel panicked"),
+                                    chooseFirst(now, s, "guest kernel panic"),
                                     right,
-                                    "the guest's kernel panicked",
+                                    "guest kernel panic",
                                     false)
                             .accepted();
             case VmInput.GuestSwitchedOff(var right)
@@ -101,7 +101,7 @@ final class VmSolo {
                 var second = trouble(input, s.secondary());
                 yield second.isPresent() && Candidates.canWin(now.view(), s.primary())
                         ? failover(s, now, s.primary(), second.get()).accepted()
-                        : VmSteps.ignoredNews("it runs on two servers", input);
+                        : VmSteps.ignoredNews("running in lockstep", input);
             }
         };
     }
@@ -150,7 +150,7 @@ final class VmSolo {
                 Rights.isLost(input, s.primary()) && !Candidates.lives(now.view(), s.secondary());
         if (!both) {
             return VmSteps.ignored(
-                    "%s, and %s does not answer now: it is asked for again"
+                    "%s, and %s is not responding; will retry"
                             .formatted(why, s.secondary()));
         }
         // What the secondary's server still runs was never allowed to be heard.
@@ -161,7 +161,7 @@ final class VmSolo {
                                         now.at(),
                                         s.primary(),
                                         s.secondary(),
-                                        "both its servers are lost"))
+                                        "both servers are down"))
                         .act(new VmAction.StopReplica(s.secondary(), true));
         if (VmRunning.whenRunning((VmState.Running) steps.state(), now, input)
                 instanceof Accepted<VmEvent, VmAction> more) {
@@ -189,7 +189,7 @@ final class VmSolo {
     static VmSteps solo(VmSteps steps, RunRight winner, RunRight loser, String why) {
         return choose(
                 steps.step(
-                                "chose %s on %s to go on alone; %s on %s is outdated"
+                                "selected %s on %s to continue alone; %s on %s is outdated"
                                         .formatted(
                                                 winner.epoch(),
                                                 winner.server(),
@@ -218,7 +218,7 @@ final class VmSolo {
                                                 stays,
                                                 Emptying.why(s.vm(), s.secondary(), now.view()))
                                         .accepted())
-                .orElseGet(() -> VmSteps.ignored("it runs on two servers"));
+                .orElseGet(() -> VmSteps.ignored("running in lockstep"));
     }
 
     static Decision<VmEvent, VmAction> switchover(Present state, Context now) {
@@ -231,7 +231,7 @@ final class VmSolo {
     private static Decision<VmEvent, VmAction> notOnTwo(Present state) {
         return new Rejected<>(
                 Reason.CONFLICT,
-                "VM '%s' does not run on two servers now, so it cannot go on at a second one"
+                "Cannot switch over VM '%s' because it is not running in lockstep on two servers"
                         .formatted(state.vm().spec().name()));
     }
 
@@ -252,7 +252,7 @@ final class VmSolo {
     }
 
     private static String whyHandOver(Lockstep s, Context now, boolean asked) {
-        return asked ? "switchover, as asked" : Emptying.why(s.vm(), s.primary(), now.view());
+        return asked ? "switchover requested" : Emptying.why(s.vm(), s.primary(), now.view());
     }
 
     private static boolean isToBeEmptied(Lockstep s, Context now) {
@@ -262,7 +262,7 @@ final class VmSolo {
     /** Two replicas are not wanted any more: one goes on alone, then does what else is wanted. */
     static VmSteps windDown(VmSteps steps, Lockstep s) {
         return winner(steps.now(), s)
-                .map(winner -> solo(steps, winner, loser(s, winner), "one is enough from now on"))
+                .map(winner -> solo(steps, winner, loser(s, winner), "the secondary is no longer needed"))
                 .orElse(steps);
     }
 
@@ -270,7 +270,7 @@ final class VmSolo {
     static VmSteps kill(VmSteps steps, Lockstep s) {
         return winner(steps.now(), s)
                 .map(winner -> {
-                    choose(steps, winner, loser(s, winner), "both are to be killed");
+                    choose(steps, winner, loser(s, winner), "killing both instances");
                     return end(steps, winner, true);
                 })
                 .orElse(steps);
@@ -279,7 +279,7 @@ final class VmSolo {
     static VmSteps end(VmSteps steps, RunRight right, boolean kill) {
         return steps.add(
                         new VmEvent.StopBegan(
-                                steps.now().at(), right, kill, false, "as the user desires"))
+                                steps.now().at(), right, kill, false, "requested by the user"))
                 .act(new VmAction.StopReplica(right, kill));
     }
 
@@ -306,7 +306,7 @@ final class VmSolo {
                     when right.equals(s.winner()) ->
                     VmRecovery.died(steps, right, cause, detail).accepted();
             case VmInput.GuestPanicked(var right) when right.equals(s.winner()) ->
-                    VmRecovery.stopToRestart(steps, right, "the guest's kernel panicked", false)
+                    VmRecovery.stopToRestart(steps, right, "guest kernel panic", false)
                             .accepted();
             case VmInput.GuestSwitchedOff(var right) when right.equals(s.winner()) ->
                     VmGuest.end(steps, right).accepted();
@@ -320,7 +320,7 @@ final class VmSolo {
 
     private static VmSteps done(VmSteps steps, RunRight winner) {
         var now = steps.now();
-        steps.step("goes on on %s with the same memory".formatted(winner.server()))
+        steps.step("resumed on %s with memory intact".formatted(winner.server()))
                 .add(new VmEvent.SoloReached(now.at(), winner));
         steps.vm()
                 .failover()
@@ -409,13 +409,13 @@ final class VmSolo {
             case VmInput.ReplicaStartFailed(var failed, var why, _, _) when failed.equals(right) ->
                     Optional.of(why);
             case VmInput.GuestPanicked(var panicked) when panicked.equals(right) ->
-                    Optional.of("the guest's kernel panicked");
+                    Optional.of("guest kernel panic");
             case VmInput.DiskFailed(var failed, var disk, var why) when failed.equals(right) ->
                     Optional.of("disk %s failed: %s".formatted(disk, why));
             case VmInput.ReplicaHung(var hung, var why) when hung.equals(right) -> Optional.of(why);
             default ->
                     Rights.isLost(input, right)
-                            ? Optional.of("server " + right.server() + " is lost")
+                            ? Optional.of("server " + right.server() + " is down")
                             : Optional.empty();
         };
     }

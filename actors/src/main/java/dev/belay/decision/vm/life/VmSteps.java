@@ -87,6 +87,6 @@ final class VmSteps {
     /** Late or repeated news: the state says what is waited for, and this is not it. */
     static Decision<VmEvent, VmAction> ignoredNews(String waitingFor, VmInput input) {
         return new Ignored<>(
-                input.getClass().getSimpleName() + " changes nothing while " + waitingFor);
+                input.getClass().getSimpleName() + " has no effect while " + waitingFor);
     }
 }

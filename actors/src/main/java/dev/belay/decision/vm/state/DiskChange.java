@@ -155,7 +155,7 @@ public final class DiskChange {
         newest.ifPresent(there::retainAll);
         if (there.isEmpty()) {
             refuse(
-                    "The disk '%s' was taken away when its newest bytes were on %s, and those of the others are on %s now. Give the new disk another name"
+                    "Disk '%s' was removed when its up-to-date copy was on %s, but the other disks are now on %s. Give the new disk a different name"
                             .formatted(
                                     disk.name(),
                                     words(old.get().newest()),
@@ -170,15 +170,15 @@ public final class DiskChange {
         }
         if (to.sizeMiB() < from.sizeMiB()) {
             refuse(
-                    "The disk '%s' has %d MiB, and a disk with data never gets smaller"
+                    "Disk '%s' is %d MiB and contains data, so it cannot be shrunk"
                             .formatted(from.name(), from.sizeMiB()));
         }
         if (to.path().isPresent() && !to.path().equals(from.path())) {
             refuse(
-                    "The disk '%s' has data, and does not begin anew as another image%s. For a new disk take another name; the old one's files stay"
+                    "Disk '%s' contains data, so its source image cannot be changed%s. To create a new disk, use a different name; the old disk's files are kept"
                             .formatted(
                                     from.name(),
-                                    from.path().map(path -> " than " + path).orElse("")));
+                                    from.path().map(path -> " from " + path).orElse("")));
         }
     }
 
@@ -193,7 +193,7 @@ public final class DiskChange {
         return newest.filter(servers ->
                         !servers.isEmpty() && servers.stream().noneMatch(wish.placement()::allows))
                 .map(servers ->
-                        "The newest bytes of its disks are on %s, and placement.only names no such server"
+                        "The VM's up-to-date disks are on %s, which placement.only excludes"
                                 .formatted(words(servers)));
     }
 

@@ -33,7 +33,7 @@ public final class VmHistory {
     private static final int BROKEN_OFF = 4;
 
     /** Why a VM is off whose guest was shut down from inside. */
-    public static final String SWITCHED_OFF = "its guest switched itself off";
+    public static final String SWITCHED_OFF = "the guest powered off";
 
     private VmHistory() {}
 
@@ -328,6 +328,6 @@ public final class VmHistory {
 
     private static IllegalStateException damaged(VmState state, VmEvent event) {
         return new IllegalStateException(
-                "Expected a state that fits the stored event " + event + ", but found " + state);
+                "Stored event " + event + " cannot be applied to state " + state);
     }
 }

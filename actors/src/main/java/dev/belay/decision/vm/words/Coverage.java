@@ -33,14 +33,14 @@ final class Coverage {
     static Optional<String> unknown(RunRight right, ClusterView view) {
         var server = view.server(right.server());
         if (server.filter(there -> there.incarnation().isAfter(right.incarnation())).isPresent()) {
-            return Optional.of("has started anew since");
+            return Optional.of("has since restarted");
         }
-        return server.filter(there -> !there.answers()).map(_ -> "does not answer this node");
+        return server.filter(there -> !there.answers()).map(_ -> "is not responding to this node");
     }
 
     /** Whether another server could take the VM now, with all that runs beside it. */
     static boolean hasRefuge(Present state, RunRight right, ClusterView view) {
-        var here = List.of(new Refusal(right.server(), "it runs there", true));
+        var here = List.of(new Refusal(right.server(), "the VM is already running there", true));
         return Candidates.refuge(state.vm(), view, here).isPresent()
                 && shortage(state, view).isEmpty();
     }
@@ -53,19 +53,19 @@ final class Coverage {
     static String uncovered(Present state, ServerName here, ClusterView view) {
         var shortage = shortage(state, view);
         if (shortage.isPresent()) {
-            return "If %s fails, there is room elsewhere for %s, but not for this one, too: %d MiB are missing."
+            return "If %s fails, the other servers have enough memory for %s, but are %d MiB short for this VM."
                     .formatted(here, several(shortage.get()), shortage.get().missingMiB());
         }
         if (state.vm().spec().isPinned()) {
-            return "A local disk pins it to this server: when the server fails, the VM waits for it to come back.";
+            return "A local disk pins the VM to this server. If the server fails, the VM stays down until it returns.";
         }
         if (state.vm().spec().isMirrored()) {
-            return "Only this server has its disks: when it fails, the VM waits for it to come back. "
+            return "Only this server has the VM's disks. If it fails, the VM stays down until it returns. "
                     + alone(state.vm(), view);
         }
         return view.servers().size() < 2
-                ? "There is no other server: the failure of this one is not covered."
-                : "No other server could take it now, so the failure of this one is not covered: %s."
+                ? "Not protected, because there is no other server to fail over to."
+                : "Not protected, because no other server can take over (%s)."
                         .formatted(sentence(Candidates.whyNoRefuge(state.vm(), view, here)));
     }
 
@@ -91,7 +91,7 @@ final class Coverage {
 
     static String disarmed(ClusterView view) {
         return view.disarming()
-                .map(disarming -> " The next failure is not covered: " + disarming.inWords() + ".")
+                .map(disarming -> " Not protected, because " + disarming.inWords() + ".")
                 .orElse("");
     }
 
@@ -105,7 +105,7 @@ final class Coverage {
         return Stream.of(rights)
                 .flatMap(right -> view.votes().without(right.server()).stream())
                 .findFirst()
-                .map(why -> " But the next failure is not covered. " + why)
+                .map(why -> " However, the VM is currently not protected. " + why)
                 .orElse("");
     }
 
@@ -115,19 +115,19 @@ final class Coverage {
         boolean tried = refusals.isEmpty() || !Candidates.asked(refusals).isEmpty();
         if (vm.pursuit().failures() > 0 && tried) {
             return refusals.isEmpty()
-                    ? "It has no second copy at the moment (belay events says why); another one is made after a pause."
-                    : "The last try with a second one failed: %s. The next try comes after a pause."
+                    ? "Replication was interrupted (see belay events) and will be retried after a delay."
+                    : "The last sync attempt failed (%s). Retrying after a delay."
                             .formatted(sentence(refusals));
         }
         if (refusals.isEmpty()) {
             return view.servers().size() < 2
-                    ? "There is no other server for a second copy: the failure of this one is not covered."
-                    : "A second server is looked for.";
+                    ? "Not protected, because there is no other server to replicate to."
+                    : "Looking for a second server.";
         }
         return vm.wantsMirror()
-                ? "No other server can take a copy of its disks: %s. It is made as soon as one can."
+                ? "No other server can mirror the disks (%s). Replication starts as soon as one is available."
                         .formatted(sentence(refusals))
-                : "No other server can take a second copy of it, for which it needs %d MiB: %s. It is raised as soon as one can."
+                : "No other server can host the secondary, which needs %d MiB (%s). Syncing starts as soon as one is available."
                         .formatted(
                                 PairFit.secondaryMiB(vm.spec(), PairPurpose.LOCKSTEP),
                                 sentence(refusals));

@@ -56,7 +56,7 @@ public record Departure(VmName vm, boolean moves, String why) {
                     live.reservations().keySet().stream()
                             .filter(vm -> !told.contains(vm))
                             .forEach(vm ->
-                                    left.add(moves(vm, "its memory is about to be given back")));
+                                    left.add(moves(vm, "releasing its reserved memory")));
                 });
         left.sort(Comparator.comparing(departure -> departure.vm().value()));
         return List.copyOf(left);
@@ -91,7 +91,7 @@ public record Departure(VmName vm, boolean moves, String why) {
         return switch (state) {
             case Running s when isAt(s.right(), here) -> Optional.of(running(s, now, view));
             case Running s when s.vm().mirror().filter(copy -> isAt(copy, here)).isPresent() ->
-                    Optional.of(moves(vm, "its copy of the disks here is given up"));
+                    Optional.of(moves(vm, "dropping its mirror on this server"));
             case Pairing s
                     when s.purpose() == PairPurpose.MIRROR
                             && isAt(s.right(), here)
@@ -106,45 +106,45 @@ public record Departure(VmName vm, boolean moves, String why) {
                     Optional.of(
                             moves(
                                     vm,
-                                    "server %s is asked to keep memory for it, and then goes on with it"
+                                    "reserving memory on server %s for the migration"
                                             .formatted(s.candidate())));
             case Copying s when isAt(s.primary(), here) ->
                     Optional.of(
                             moves(
                                     vm,
-                                    "it goes on on server %s as soon as that has all of it"
+                                    "live-migrating to server %s"
                                             .formatted(s.secondary().server())));
             case Copying s when isAt(s.secondary(), here) ->
-                    Optional.of(moves(vm, "its second copy here is given up"));
+                    Optional.of(moves(vm, "stopping its secondary on this server"));
             case Lockstep s when isAt(s.primary(), here) ->
                     Optional.of(
                             onTwo(
                                     s,
                                     s.secondary().server(),
-                                    "it goes on on server " + s.secondary().server(),
+                                    "switching over to server " + s.secondary().server(),
                                     view));
             case Lockstep s when isAt(s.secondary(), here) ->
                     Optional.of(
                             onTwo(
                                     s,
                                     s.primary().server(),
-                                    "its second copy here is given up",
+                                    "stopping its secondary on this server",
                                     view));
             case GoingSolo s when isAt(s.winner(), here) ->
-                    Optional.of(moves(vm, "it lost its other server just now"));
+                    Optional.of(moves(vm, "recovering from the loss of its other server"));
             case Starting s when isAt(s.right(), here) ->
-                    Optional.of(moves(vm, "it is being started"));
+                    Optional.of(moves(vm, "starting up"));
             case Stopping s when isAt(s.right(), here) ->
                     Optional.of(
                             moves(
                                     vm,
                                     s.vm().isWanted()
-                                            ? "it is being shut down, to start elsewhere"
-                                            : "it is being shut down"));
+                                            ? "shutting down to restart on another server"
+                                            : "shutting down"));
             case BackingOff s when isAt(s.last(), here) ->
-                    Optional.of(moves(vm, "it failed, and pauses before the next try"));
+                    Optional.of(moves(vm, "failed, waiting to retry"));
             case FailingOver s when isAt(s.lost(), here) ->
-                    Optional.of(moves(vm, "the server is lost, and it starts elsewhere"));
+                    Optional.of(moves(vm, "failing over because this server is down"));
             case Stopped _,
                     Waiting _,
                     Placing _,
@@ -158,7 +158,7 @@ public record Departure(VmName vm, boolean moves, String why) {
                     FailingOver _,
                     BackingOff _ ->
                     state.vm().ending().stream().anyMatch(right -> isAt(right, here))
-                            ? Optional.of(moves(vm, "its earlier copy here is being ended"))
+                            ? Optional.of(moves(vm, "stopping its previous instance on this server"))
                             : onTheWay(here, state, view);
         };
     }
@@ -169,19 +169,19 @@ public record Departure(VmName vm, boolean moves, String why) {
         if (vm.wantsPair()) {
             return stays(
                     here.vm(),
-                    "it needs a second copy elsewhere to move, and no server can take one now. Stop it, or make room for its second copy");
+                    "migration requires a secondary, and no other server can host one right now. Stop the VM, or free up capacity for its secondary");
         }
         return now.restartVms()
                 ? moves(
                         here.vm(),
-                        "it is restarted on server %s as soon as that has its disks".formatted(to))
+                        "will restart on server %s once its disks are synced".formatted(to))
                 : onlyRestarts(vm, here, view);
     }
 
     private static Departure onlyRestarts(Vm vm, RunRight here, ClusterView view) {
         return stays(
                 here.vm(),
-                "%s. Stop it, or have it restarted elsewhere: belay server maintenance %s --restart-vms"
+                "%s. Stop the VM, or restart it on another server: belay server maintenance %s --restart-vms"
                         .formatted(whyNotWhileItRuns(vm, here, view), here.server()));
     }
 
@@ -194,8 +194,8 @@ public record Departure(VmName vm, boolean moves, String why) {
                         here,
                         Candidates.asked(vm.pursuit().refusals()));
         return refusals.isEmpty()
-                ? "it could not be moved while it runs, again and again (belay events says why)"
-                : "no other server can take it while it runs: " + Coverage.sentence(refusals);
+                ? "live migration failed repeatedly (see belay events)"
+                : "no other server can accept a live migration: " + Coverage.sentence(refusals);
     }
 
     /** A VM that has left the server counts as moved only when it runs elsewhere. */
@@ -212,26 +212,26 @@ public record Departure(VmName vm, boolean moves, String why) {
                     Optional.of(
                             moves(
                                     vm,
-                                    "it ended here, and server %s is asked to keep memory for it"
+                                    "stopped here, reserving memory on server %s"
                                             .formatted(s.candidate())));
             case Starting s ->
-                    Optional.of(moves(vm, "it is being started on server " + s.right().server()));
+                    Optional.of(moves(vm, "starting on server " + s.right().server()));
             case FailingOver s ->
                     Optional.of(
                             moves(
                                     vm,
-                                    "server %s, where it went, is lost, and it starts elsewhere"
+                                    "failing over because its new server, %s, is down"
                                             .formatted(s.lost().server())));
             case BackingOff s when s.vm().failures() <= VmRecovery.TRIES_HERE ->
                     Optional.of(
                             moves(
                                     vm,
-                                    "it failed on server %s, and pauses before the next try"
+                                    "failed on server %s, waiting to retry"
                                             .formatted(s.last().server())));
             case BackingOff _ ->
-                    Optional.of(stays(vm, "it runs nowhere now. " + Explanation.of(state, view)));
+                    Optional.of(stays(vm, "not running on any server. " + Explanation.of(state, view)));
             case Waiting s when s.refusals().isEmpty() ->
-                    Optional.of(moves(vm, "it ended here, and a server is looked for"));
+                    Optional.of(moves(vm, "stopped here, looking for another server"));
             case Waiting s -> Optional.of(stays(vm, stranded(here, s)));
             case Stopped _, Running _, Pairing _, Copying _, Lockstep _, GoingSolo _, Stopping _ ->
                     Optional.empty();
@@ -241,11 +241,11 @@ public record Departure(VmName vm, boolean moves, String why) {
     private static String stranded(ServerName here, Waiting s) {
         var others =
                 s.refusals().stream().filter(refusal -> !refusal.server().equals(here)).toList();
-        return "it ended here and runs nowhere now: %s. It starts as soon as one can, or here when you say so: belay server activate %s"
+        return "stopped here and still down, because %s. The VM starts as soon as a server is available. To start it here, run: belay server activate %s"
                 .formatted(
                         others.isEmpty()
-                                ? "there is no other server for it"
-                                : "no other server can take it: " + Coverage.sentence(others),
+                                ? "there is no other server"
+                                : "no other server can host it: " + Coverage.sentence(others),
                         here);
     }
 
@@ -254,20 +254,20 @@ public record Departure(VmName vm, boolean moves, String why) {
         if (view.isEmptied(other) && Emptying.hasThird(s, view)) {
             return moves(
                     vm,
-                    "its other server, %s, is in maintenance, too: it gets a second copy on a third one"
+                    "its other server, %s, is also in maintenance mode, so a third server will host its secondary"
                             .formatted(other));
         }
         if (view.isEmptied(other)) {
             return stays(
                     vm,
-                    "its other server, %s, is in maintenance, too, and no third one has room for a second copy of it. Stop it, or end that: belay server activate %s"
+                    "its other server, %s, is also in maintenance mode, and no third server has capacity for a secondary. Stop the VM, or run: belay server activate %s"
                             .formatted(other, other));
         }
         return moves(
                 vm,
                 Candidates.gone(other, view).isEmpty()
                         ? what
-                        : "its other server, %s, does not answer now".formatted(other));
+                        : "its other server, %s, is not responding".formatted(other));
     }
 
     private static Departure running(Running s, Maintenance now, ClusterView view) {
@@ -280,19 +280,19 @@ public record Departure(VmName vm, boolean moves, String why) {
             return alone(s, view);
         }
         if (spec.isPinned()) {
-            return stays(vm, "a local disk pins it to this server: stop it");
+            return stays(vm, "pinned to this server by a local disk. Stop the VM");
         }
         if (Emptying.passes(s.vm(), s.right(), view)) {
-            return moves(vm, "it goes on elsewhere as soon as another server has all of it");
+            return moves(vm, "waiting for live migration to another server");
         }
         if (s.vm().isOnlyOn(s.right().server())) {
             return uncopied(s, now, view);
         }
         if (Emptying.roomToMoveTo(s.vm(), s.right(), view).isEmpty()) {
-            return stays(vm, "%s. Stop it, or make room".formatted(noRefuge(s, view)));
+            return stays(vm, "%s. Stop the VM, or free up capacity on another server".formatted(noRefuge(s, view)));
         }
         return now.restartVms()
-                ? moves(vm, "it is restarted on another server")
+                ? moves(vm, "restarting on another server")
                 : onlyRestarts(s.vm(), s.right(), view);
     }
 
@@ -305,20 +305,20 @@ public record Departure(VmName vm, boolean moves, String why) {
                 ? moves(vm, why + Coverage.alone(s.vm(), view))
                 : stays(
                         vm,
-                        "only this server has its disks, and %s. Stop it, or make another server able to take a copy of it: then it moves without noticing"
+                        "only this server has its disks, and %s. Stop the VM, or make another server available so that it can be live-migrated"
                                 .formatted(whyNotWhileItRuns(s.vm(), s.right(), view)));
     }
 
     /** A VM at level SYSTEM that runs on one server needs a second one to move. */
     private static Departure alone(Running s, ClusterView view) {
         var vm = s.vm().spec().name();
-        var why = "it needs a second copy elsewhere to move. " + Coverage.alone(s.vm(), view);
+        var why = "migration requires a secondary on another server. " + Coverage.alone(s.vm(), view);
         return looks(s, view)
                 ? moves(vm, why)
                 : stays(
                         vm,
                         why
-                                + " Stop it, or make room for its second copy: --restart-vms does not move it");
+                                + " Stop the VM, or free up capacity for its secondary. --restart-vms does not apply to this VM");
     }
 
     /** Whether the VM may still find a second server by itself. */
@@ -356,8 +356,8 @@ public record Departure(VmName vm, boolean moves, String why) {
                                         .stream())
                         .toList();
         return refusals.isEmpty()
-                ? "no other server has room for it that nobody else waits for"
-                : "no other server can take it: " + Coverage.sentence(refusals);
+                ? "other VMs are already waiting for the free memory on the other servers"
+                : "no other server can host it: " + Coverage.sentence(refusals);
     }
 
     private static boolean isAt(RunRight right, ServerName here) {

@@ -137,7 +137,7 @@ public final class Explanation {
                         .trouble()
                         .filter(_ -> ((Present) state).vm().failures() > 0)
                         .map(trouble ->
-                                " When it ran last, it failed: "
+                                " Last failure: "
                                         + Coverage.withoutStop(trouble.what())
                                         + ".")
                         .orElse("")
@@ -151,27 +151,27 @@ public final class Explanation {
         }
         return view.sick(s.right().server(), s.vm().spec())
                 .map(part ->
-                        " There, %s. %s"
+                        " On the VM's server, %s. %s"
                                 .formatted(ServerExplanation.sick(part), consequence(s, view)))
                 .orElse("");
     }
 
     private static String consequence(Running s, ClusterView view) {
         if (!Emptying.leaves(s.vm(), s.right().server(), view)) {
-            return "It stays, as the copy of its disks is there for that.";
+            return "The VM stays there, because its mirror covers this failure.";
         }
         return Emptying.passes(s.vm(), s.right(), view)
-                ? "It goes on elsewhere as soon as another server has all of it."
-                : "It stays, as no better server can take it while it runs.";
+                ? "The VM will be live-migrated to another server."
+                : "The VM stays there, because no healthier server can accept a live migration.";
     }
 
     /** Why the VM is to leave; goes on from "server alpha". */
     private static String left(Present state, RunRight here, ClusterView view) {
         if (state.vm().isToLeave(here.server())) {
-            return ", and is to go to server " + state.vm().place().orElseThrow();
+            return ", with a migration requested to server " + state.vm().place().orElseThrow();
         }
         return view.isEmptied(here.server())
-                ? ", which is to be empty"
+                ? ", which is being evacuated"
                 : view.sick(here.server(), state.vm().spec())
                         .map(part -> ", where " + ServerExplanation.sick(part))
                         .orElse("");
@@ -179,27 +179,27 @@ public final class Explanation {
 
     private static String where(VmState state, ClusterView view) {
         return switch (state) {
-            case Absent _ -> "There is no VM of this name.";
+            case Absent _ -> "No such VM.";
             case Stopped s ->
                     "Stopped%s. Start it with: belay vm start %s"
                             .formatted(whyOff(s.vm()), name(s));
             case Waiting s -> waiting(s, view);
-            case Placing s -> "Asking server " + s.candidate() + " to keep memory for it.";
+            case Placing s -> "Reserving memory on server " + s.candidate() + ".";
             case Starting s -> starting(s, view);
             case Running s -> running(s, view);
             case Pairing s when s.purpose() == PairPurpose.MIGRATION ->
-                    "Runs on server %s%s. Asking server %s to keep memory for it."
+                    "Running on server %s%s. Reserving memory on server %s."
                             .formatted(s.right().server(), left(s, s.right(), view), s.candidate());
             case Pairing s -> asking(s.purpose()).formatted(s.right().server(), s.candidate());
             case Copying s when s.vm().lender().isPresent() ->
-                    "Runs on server %s, whose disk it left. Server %s, which has its disks, is getting the rest, to go on with it: %d %%.%s"
+                    "Running on server %s without its local disk copy. Live-migrating to server %s, which has its disks: %d%%.%s"
                             .formatted(
                                     s.primary().server(),
                                     s.secondary().server(),
                                     s.percent(),
                                     left(s, view));
             case Copying s when s.purpose() == PairPurpose.MIGRATION ->
-                    "Runs on server %s%s. Server %s is getting all of it, to go on with it: %d %%.%s"
+                    "Running on server %s%s. Live-migrating to server %s: %d%%.%s"
                             .formatted(
                                     s.primary().server(),
                                     left(s, s.primary(), view),
@@ -207,7 +207,7 @@ public final class Explanation {
                                     s.percent(),
                                     left(s, view));
             case Copying s ->
-                    "Runs on server %s. Server %s is getting %s: %d %%.%s"
+                    "Running on server %s. Server %s is %s: %d%%.%s"
                             .formatted(
                                     s.primary().server(),
                                     s.secondary().server(),
@@ -215,13 +215,13 @@ public final class Explanation {
                                     s.percent(),
                                     left(s, view));
             case Lockstep s when OutOfReach.isSo(s, view) ->
-                    "Ran on servers %s and %s in lockstep, and neither answers. %s"
+                    "Last seen running in lockstep on servers %s and %s, but neither is responding. %s"
                             .formatted(
                                     s.primary().server(),
                                     s.secondary().server(),
                                     ServerExplanation.outOfReach());
             case Lockstep s when isOnlyLastKnown(s, view) ->
-                    "Last known to run on servers %s and %s in lockstep, and the next failure is not covered: %s."
+                    "Last seen running in lockstep on servers %s and %s. Not protected, because %s."
                             .formatted(
                                     s.primary().server(),
                                     s.secondary().server(),
@@ -231,56 +231,56 @@ public final class Explanation {
                                                             .map(why -> half.server() + " " + why))
                                             .collect(Collectors.joining(", ")));
             case Lockstep s ->
-                    "Runs on servers %s and %s in lockstep: if either fails, the other goes on with the same memory.%s%s"
+                    "Running in lockstep on servers %s and %s. If either fails, the other continues without a reboot.%s%s"
                             .formatted(
                                     s.primary().server(),
                                     s.secondary().server(),
                                     Coverage.votes(view, s.primary(), s.secondary()),
                                     s.vm().spec().guestAgent()
                                             ? ""
-                                            : " Its clock falls behind, unless a time service in the guest corrects it.");
+                                            : " The guest clock will fall behind unless a time service in the guest corrects it.");
             case GoingSolo s ->
-                    "Server %s alone goes on with it; its copy on server %s is given up."
+                    "Continuing on server %s alone. Stopping the instance on server %s."
                             .formatted(s.winner().server(), s.loser().server());
             case Stopping s ->
                     s.kill()
-                            ? "Being killed on server " + s.right().server() + "."
-                            : "Shutting down on server %s; it is killed when that takes longer than %d s, or at once with: belay vm %s %s --kill"
+                            ? "Force-stopping on server " + s.right().server() + "."
+                            : "Shutting down on server %s. The VM is killed if this takes longer than %d s. To kill it now: belay vm %s %s --kill"
                                     .formatted(
                                             s.right().server(),
                                             s.vm().spec().shutdown().seconds(),
                                             s.vm().isWanted() ? "reboot" : "stop",
                                             name(s));
             case FailingOver s when !s.vm().isWanted() ->
-                    "Server %s is lost. The VM does not start again: it %s as soon as it is proved that nothing of it runs there any more."
+                    "Server %s is down. The VM will not restart, and will %s once fencing is confirmed."
                             .formatted(
                                     s.lost().server(),
-                                    s.vm().deleting() ? "is deleted" : "counts as stopped");
+                                    s.vm().deleting() ? "be deleted" : "be marked as stopped");
             case FailingOver s when isOtherLost(s, view) ->
-                    "Servers %s and %s are lost. They may still run it, by each other's word: it starts anew when one of them is back. If one of them is certainly off, say so; if it runs after all, the VM may run twice: belay server confirm-off <server> --yes-i-checked"
+                    "Servers %s and %s are unreachable, but may still be running the VM in lockstep. It will restart when either server returns. If you are certain that one is powered off, confirm it (if you are wrong, the VM may run twice): belay server confirm-off <server> --yes-i-checked"
                             .formatted(s.lost().server(), s.vm().ending().getLast().server());
             case FailingOver s when s.vm().isOnlyOn(s.lost().server()) ->
-                    "Server %s is lost, and no other one has the newest disks: the VM starts when it is back."
+                    "Server %s is down, and no other server has up-to-date disks. The VM will start when the server returns."
                             .formatted(s.lost().server());
             case FailingOver s ->
-                    "Server %s is lost. The VM starts elsewhere as soon as it is proved that nothing of it runs there any more."
+                    "Server %s is down. The VM will restart on another server once fencing is confirmed."
                             .formatted(s.lost().server());
-            case BackingOff s when !s.vm().isWanted() -> "It failed, and does not start again.";
+            case BackingOff s when !s.vm().isWanted() -> "The VM failed and will not be restarted.";
             case BackingOff s ->
-                    "It failed %s. %s It starts again after a pause of %d s."
+                    "Failed %s. %s Restarting after a delay of %d s."
                             .formatted(
                                     s.vm().failures() < 2
                                             ? "on server " + s.last().server()
-                                            : "%d times in a row, the last time on server %s"
+                                            : "%d times in a row, most recently on server %s"
                                                     .formatted(
                                                             s.vm().failures(), s.last().server()),
                                     s.vm().trouble()
                                             .map(trouble ->
-                                                    "Why: "
+                                                    "Cause: "
                                                             + Coverage.withoutStop(trouble.what())
                                                             + ".")
                                             .orElse(
-                                                    "See why: belay events "
+                                                    "For the cause, see belay events "
                                                             + name((Present) s)
                                                             + "."),
                                     s.pause().toSeconds());
@@ -292,15 +292,15 @@ public final class Explanation {
                 .left(
                         s.vm().spec().name(),
                         s.purpose() == PairPurpose.MIGRATION
-                                ? "it goes on there"
-                                : "it is protected");
+                                ? "the migration completes"
+                                : "the VM is protected");
     }
 
     private static String starting(Starting s, ClusterView view) {
         var place = view.outlook().turns().get(s.vm().spec().name());
         return place == null
                 ? "Starting on server " + s.right().server() + "."
-                : "Waits for its turn to start on server %s, as number %d in the queue. VMs of higher priority come first."
+                : "Queued to start on server %s (position %d). Higher-priority VMs start first."
                         .formatted(s.right().server(), place);
     }
 
@@ -319,42 +319,42 @@ public final class Explanation {
             return borrowing(server, s.vm().lender().get().server(), s.vm().pursuit().refusals());
         }
         if (away.isEmpty() && s.vm().wantsPair()) {
-            return "Runs on server "
+            return "Running on server "
                     + server
-                    + " alone. "
+                    + " without a secondary. "
                     + Coverage.alone(s.vm(), view)
                     + s.vm().mirror()
                             .map(copy ->
-                                    " Meanwhile server %s has a copy of its disks, which gets every write."
+                                    " In the meantime, its disks are mirrored to server %s."
                                             .formatted(copy.server()))
                             .orElse("");
         }
         if (away.isEmpty() && s.vm().mirror().isPresent()) {
-            return "Runs on server %s. Server %s has a copy of its disks, which gets every write.%s"
+            return "Running on server %s, with disks mirrored to server %s.%s"
                     .formatted(
                             server,
                             s.vm().mirror().get().server(),
                             Coverage.hasRefuge(s, s.right(), view)
-                                    ? " If the first fails, it starts there."
+                                    ? " If its server fails, the VM restarts from the mirror."
                                             + Coverage.disarmed(view)
                                             + Coverage.votes(view, s.right())
-                                    : " It could not start there now, so the failure of the first is not covered: "
+                                    : " Not protected, because the VM could not restart from the mirror right now. "
                                             + Coverage.whyNotThere(s, view));
         }
         if (away.isEmpty()) {
-            return "Runs on server "
+            return "Running on server "
                     + server
                     + "."
                     + view.server(server)
                             .filter(ClusterView.ServerView::quarantined)
                             .map(_ ->
-                                    " That server was lost often lately, and takes only what no other one can.")
+                                    " That server is quarantined after repeated failures, and only accepts VMs that no other server can host.")
                             .orElse("")
                     + (Coverage.hasRefuge(s, s.right(), view)
                             ? Coverage.disarmed(view) + Coverage.votes(view, s.right())
                             : " " + Coverage.uncovered(s, server, view));
         }
-        return "Last known to run on server %s, which %s.%s"
+        return "Last seen running on server %s, which %s.%s"
                 .formatted(server, away.get(), whatComesNext(s, server, view));
     }
 
@@ -362,7 +362,7 @@ public final class Explanation {
     private static String whatComesNext(Running s, ServerName server, ClusterView view) {
         var there = view.server(server);
         if (there.filter(ClusterView.ServerView::answers).isPresent()) {
-            return " It starts again as soon as that is proved.";
+            return " The VM will start again once that is confirmed.";
         }
         if (there.filter(ClusterView.ServerView::frozen).isPresent()) {
             return " " + ServerExplanation.frozen(server) + ".";
@@ -371,48 +371,48 @@ public final class Explanation {
             return Coverage.disarmed(view);
         }
         return s.vm().isOnlyOn(server)
-                ? " No other server has its newest disks, so it is waited for."
-                : " If no other node hears it either, it is fenced and the VM starts elsewhere, unless it comes back.";
+                ? " No other server has up-to-date disks, so the VM must wait for this one."
+                : " If the server remains unreachable from all nodes, it will be fenced and the VM will fail over.";
     }
 
     private static String borrowing(ServerName server, ServerName lender, List<Refusal> refusals) {
-        return "Runs on server %s, whose disk it left, over the copy of its disks on server %s. It moves there %s."
+        return "Running on server %s without its local disk copy, using the mirror on server %s. The VM will be live-migrated there %s."
                 .formatted(
                         server,
                         lender,
                         refusals.isEmpty()
-                                ? "in a moment"
-                                : "as soon as it can. Now it cannot: "
+                                ? "shortly"
+                                : "as soon as possible. Currently blocked by "
                                         + Coverage.sentence(refusals));
     }
 
     private static String asking(PairPurpose purpose) {
         return switch (purpose) {
-            case MIRROR -> "Runs on server %s alone. Asking server %s to keep a copy of its disks.";
+            case MIRROR -> "Running on server %s without a mirror. Setting one up on server %s.";
             case LOCKSTEP ->
-                    "Runs on server %s alone. Asking server %s to keep memory for a second copy of it.";
-            case MIGRATION -> "Runs on server %s. Asking server %s to keep memory for it.";
+                    "Running on server %s without a secondary. Reserving memory for one on server %s.";
+            case MIGRATION -> "Running on server %s. Reserving memory on server %s.";
         };
     }
 
     private static String inWords(CopyStage stage) {
         return switch (stage) {
-            case DISKS, MIRROR -> "a copy of its disks";
-            case MEMORY -> "its memory";
-            case LOCKSTEP -> "into step with it";
-            case MIGRATION -> "all of it";
+            case DISKS, MIRROR -> "syncing disks";
+            case MEMORY -> "syncing memory";
+            case LOCKSTEP -> "entering lockstep";
+            case MIGRATION -> "receiving the VM";
         };
     }
 
     private static String waiting(Waiting s, ClusterView view) {
         if (s.refusals().isEmpty()) {
             return view.servers().isEmpty()
-                    ? "Waits for a first server to join the cluster."
-                    : "Waits for a server that can take it.";
+                    ? "Waiting for the first server to join the cluster."
+                    : "Waiting for an available server.";
         }
-        return "No server can take it: "
+        return "No server can host the VM: "
                 + Coverage.sentence(s.refusals())
-                + ". It starts as soon as one can.";
+                + ". The VM starts as soon as a server is available.";
     }
 
     private static String name(Present state) {
@@ -423,7 +423,7 @@ public final class Explanation {
     private static String explained(VmState state) {
         return state instanceof Present s && !Rights.isNotKnownToRun(s)
                 ? s.vm().trouble()
-                        .map(it -> "Since %s, %s. ".formatted(time(it), it.what()))
+                        .map(it -> "Since %s: %s. ".formatted(time(it), it.what()))
                         .orElse("")
                 : "";
     }
@@ -432,7 +432,7 @@ public final class Explanation {
     private static String whyOff(Vm vm) {
         return vm.trouble()
                 .map(it -> " at %s: %s".formatted(time(it), it.what()))
-                .orElse(", as desired");
+                .orElse(" as requested");
     }
 
     private static String time(Trouble trouble) {
