@@ -21,9 +21,9 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /users} and {@code /tokens}: whom the cluster lets in, and as what. */
 final class AccessResource {
-    private static final String NAME_FORM = "1 to 40 of a-z, 0-9, '.' and '-', a letter first";
+    private static final String NAME_FORM = "1 to 40 characters (a-z, 0-9, '.' or '-'), starting with a letter";
     private static final String VMS_FORM =
-            "the name of a VM, in which * may stand for any letters, like 'web*'";
+            "a VM name or a wildcard pattern like 'web*'";
     private static final int MOST = 40;
 
     private final Admin admin;
@@ -118,7 +118,7 @@ final class AccessResource {
                         fields ->
                                 new AccessInput.AddUser(
                                         name(fields), may(fields), SecretWords.ofInvitation(word)));
-        return carry(Caller.of(request), "new user " + wish.name(), "/api/v1/users", wish)
+        return carry(Caller.of(request), "add user " + wish.name(), "/api/v1/users", wish)
                 .thenApply(_ ->
                         Answers.json(
                                 201,
@@ -149,7 +149,7 @@ final class AccessResource {
                                                         (int) AccessLife.LONGEST_TOKEN.toSeconds(),
                                                         Optional.empty())),
                                         SecretWords.secret(word)));
-        return carry(Caller.of(request), "new token " + wish.name(), "/api/v1/tokens", wish)
+        return carry(Caller.of(request), "create token " + wish.name(), "/api/v1/tokens", wish)
                 .thenApply(_ ->
                         Answers.json(
                                 201,
@@ -165,7 +165,7 @@ final class AccessResource {
         Query.of(request);
         return carry(
                         Caller.of(request),
-                        "removal of user " + Fields.shown(name),
+                        "remove user " + Fields.shown(name),
                         "/api/v1/users",
                         new AccessInput.RemoveUser(name))
                 .thenApply(_ -> Answers.json(200, Map.of("removed", name)));
@@ -175,7 +175,7 @@ final class AccessResource {
         Query.of(request);
         return carry(
                         Caller.of(request),
-                        "removal of token " + Fields.shown(name),
+                        "remove token " + Fields.shown(name),
                         "/api/v1/tokens",
                         new AccessInput.RemoveToken(name))
                 .thenApply(_ -> Answers.json(200, Map.of("removed", name)));
@@ -235,13 +235,13 @@ final class AccessResource {
         if (caller.equals(Caller.ANYBODY.at(caller.from()))) {
             throw new ProblemException(
                     Caller.forbidden(
-                            "Only root on a server lets the first ones in, or who has the token of its configuration"));
+                            "Creating the first account requires root on a server, or the token from belay.http.token-file"));
         }
         return carrier.carry(
                 new Carrier.Wish(
                         what,
                         look,
-                        "Repeating is safe: what is there already is refused, and nothing is removed twice",
+                        "Retrying is safe: duplicates are rejected, and nothing is removed twice",
                         true),
                 admin.request(wish, caller.asks(wish)),
                 AccessResource::refused);
@@ -257,8 +257,8 @@ final class AccessResource {
                 Carrier.sentence(refused.message()) + VmResource.UNCHANGED,
                 switch (refused.reason()) {
                     case NOT_FOUND, EXISTS ->
-                            "List the existing ones: belay user list, belay token list.";
-                    case CONFLICT, UNSUPPORTED -> "Fix that, then repeat the request.";
+                            "List users and tokens: belay user list, belay token list.";
+                    case CONFLICT, UNSUPPORTED -> "Fix the problem and try again.";
                 });
     }
 }

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 /** MAC and IP addresses of network cards. */
 final class Addresses {
     static final String MAC_FORM =
-            "the MAC address of one card like 52:54:00:12:34:56 (six pairs of hex digits, the first pair even)";
+            "a unicast MAC address like 52:54:00:12:34:56 (six hex bytes, the first one even)";
 
     private static final Pattern MAC = Pattern.compile("[0-9a-f][02468ace](:[0-9a-f]{2}){5}");
 
@@ -75,7 +75,7 @@ final class Addresses {
             return "52:54:00:%02x:%02x:%02x".formatted(hash[0], hash[1], hash[2]);
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException(
-                    "Expected every JDK to have SHA-256, but this has not", e);
+                    "SHA-256 is not available in this JDK", e);
         }
     }
 }

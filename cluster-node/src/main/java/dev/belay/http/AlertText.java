@@ -44,8 +44,8 @@ public final class AlertText {
         var concern = alert.concern();
         return alert.over()
                 ? (alert.occasion() == Alert.Occasion.CLOSED
-                                ? "Not fixed, but its VM, node or schedule was stopped or removed. It was: "
-                                : "This is over: ")
+                                ? "Not fixed, but the affected VM, node or schedule was stopped or removed. Original problem: "
+                                : "Resolved. Original problem: ")
                         + PlainText.marked(concern.why())
                 : Stream.of(
                                 PlainText.marked(concern.why()),

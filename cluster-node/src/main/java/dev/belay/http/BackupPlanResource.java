@@ -100,7 +100,7 @@ final class BackupPlanResource {
                     throw new ProblemException(
                             Problem.Code.CONFLICT,
                             why + " Nothing was changed.",
-                            "Belay saves VMs whose disks are mirrored.");
+                            "Backups require mirrored disks.");
                 });
     }
 
@@ -124,7 +124,7 @@ final class BackupPlanResource {
     }
 
     private static Daily daily(Fields fields) {
-        var form = "the absolute path of a folder on the VM's servers, like /backup";
+        var form = "the absolute path of a directory on the VM's servers, like /backup";
         var to =
                 fields.required(
                         "to",
@@ -150,9 +150,9 @@ final class BackupPlanResource {
     private CompletionStage<HttpResponse> carry(Caller caller, PlanBackups wish) {
         return carrier.carry(
                         new Carrier.Wish(
-                                "daily backups of " + wish.vm(),
+                                "set backup schedule for " + wish.vm(),
                                 "/api/v1/backups",
-                                "Repeating is safe: it changes nothing more",
+                                "Retrying is safe: the request is idempotent",
                                 true),
                         admin.request(wish, Optional.of(caller.asks(wish))),
                         BackupPlanResource::refused)

@@ -55,7 +55,7 @@ final class BackupResource {
                         .orElseThrow(() ->
                                 new ProblemException(
                                         Code.INVALID_PARAMETER,
-                                        "Expected parameter 'to' to be the absolute path of a folder on the VM's servers.",
+                                        "Parameter 'to' must be the absolute path of a directory on the VM's servers.",
                                         "For example: --to /backup, or ?to=/backup in the API."));
         var options = new BackupOptions(series(query), query.flag("acceptMount", false));
         var vm = VmResource.name(name);
@@ -78,7 +78,7 @@ final class BackupResource {
                                         new Problem(
                                                 Code.CONFLICT,
                                                 Carrier.sentence(refused.message())
-                                                        + " Nothing was saved.",
+                                                        + " No backup was created.",
                                                 "For the requirements, see docs/backup.md.")))
                 .thenApply(news ->
                         HttpResponse.create()
@@ -90,7 +90,7 @@ final class BackupResource {
         if (!series.matches("[a-z0-9-]{1,40}") || series.equals(BackupOptions.DAILY.series())) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
-                    "Expected a series of 1 to 40 characters a-z, 0-9 or '-', but got '%s'. The name 'daily' is reserved for scheduled backups."
+                    "Invalid series name '%s': use 1 to 40 characters (a-z, 0-9 or '-'). The name 'daily' is reserved for scheduled backups."
                             .formatted(Query.shown(series)),
                     "Use a name like 'weekly'.");
         }
@@ -101,7 +101,7 @@ final class BackupResource {
         if (!caller.may().isForAllVms()) {
             throw new ProblemException(
                     Caller.forbidden(
-                            "Only an operator of all VMs has files written on their servers"));
+                            "Backups write files on the servers, so they require the operator role for all VMs"));
         }
     }
 }

@@ -52,9 +52,9 @@ final class Bodies {
     static Problem tooLarge() {
         return new Problem(
                 Code.BODY_TOO_LARGE,
-                "Expected a body of at most %d bytes, but it is larger. Nothing was changed."
+                "The request body exceeds the limit of %d bytes. Nothing was changed."
                         .formatted(MOST_BYTES),
-                "Send one VM's specification; images and disks are named in it, not sent.");
+                "Send only the VM specification. Refer to images and disks by name or path instead of uploading them.");
     }
 
     private static HttpEntity.Strict kept(HttpEntity.Strict body) {
@@ -67,8 +67,8 @@ final class Bodies {
     private static ProblemException slow() {
         return new ProblemException(
                 Code.SLOW_BODY,
-                "Expected the whole body within %d s, but it did not come. Nothing was changed."
+                "The request body was not fully received within %d s. Nothing was changed."
                         .formatted(PATIENCE.toSeconds()),
-                "Send it again, on a better connection.");
+                "Check your connection and try again.");
     }
 }

@@ -63,7 +63,7 @@ record Caller(
     static Caller of(HttpRequest request) {
         return request.getAttribute(KEY)
                 .orElseThrow(() ->
-                        new IllegalStateException("Expected a request that came by the entrance"));
+                        new IllegalStateException("Request was not authenticated by Entrance"));
     }
 
     Caller at(String address) {
@@ -114,12 +114,12 @@ record Caller(
     /** The same whether there is such a VM or not. */
     Problem isNotFor(String vm) {
         return forbidden(
-                "VM '%s' is none of yours: %s is %s"
+                "You do not have access to VM '%s': %s has the role %s"
                         .formatted(Fields.shown(vm), name, may.inWords()));
     }
 
     static Problem forbidden(String why) {
         return new Problem(
-                Code.FORBIDDEN, why + ". Nothing was changed.", "Ask an admin of this cluster.");
+                Code.FORBIDDEN, why + ". Nothing was changed.", "Contact a cluster admin.");
     }
 }

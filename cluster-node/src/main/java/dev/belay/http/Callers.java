@@ -104,8 +104,8 @@ final class Callers {
     static Problem notYet() {
         return new Problem(
                 Problem.Code.NOT_READY,
-                "This node has just started, and does not know yet who has an account. Nothing was changed.",
-                "Try again in some seconds, or at another node.");
+                "This node has just started and is still loading accounts. Nothing was changed.",
+                "Try again in a few seconds, or use another node.");
     }
 
     static Optional<String> authorization(HttpRequest request) {

@@ -99,9 +99,9 @@ record Carrier(Duration patience) {
     private Problem unknown(Wish wish, Throwable thrown) {
         return new Problem(
                 Problem.Code.OUTCOME_UNKNOWN,
-                "Expected the cluster to confirm, but no answer came within %.1f s (%s). It may or may not have been carried out."
+                "The cluster did not confirm the request within %.1f s (%s). It may or may not have taken effect."
                         .formatted(patience.toMillis() / 1000.0, Faults.told(thrown)),
-                "Look first: %s. %s.".formatted(wish.look(), wish.repeat()),
+                "Check the current state first: %s. %s.".formatted(wish.look(), wish.repeat()),
                 Map.of("safeToRepeat", wish.safe()));
     }
 

@@ -85,7 +85,7 @@ final class ConsoleFiles extends AllDirectives {
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             } catch (NoSuchAlgorithmException e) {
-                throw new IllegalStateException("Expected every JDK to have SHA-256", e);
+                throw new IllegalStateException("SHA-256 is not available in this JDK", e);
             }
         }
 
@@ -136,7 +136,7 @@ final class ConsoleFiles extends AllDirectives {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } catch (URISyntaxException e) {
-            throw new IllegalStateException("Expected the address of a resource to be one", e);
+            throw new IllegalStateException("Invalid resource URI", e);
         }
     }
 

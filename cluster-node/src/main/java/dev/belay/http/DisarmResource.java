@@ -51,12 +51,12 @@ final class DisarmResource {
                                         fields.required(
                                                 "reason",
                                                 fields.text("reason", MOST_REASON),
-                                                "text that says why, for your colleagues")));
+                                                "a reason for disarming automatic failover")));
         return carry(
                 Caller.of(request),
                 "disarm",
                 wish,
-                "Repeating is safe: the time counts from the last one");
+                "Retrying is safe: each request restarts the timer");
     }
 
     CompletionStage<HttpResponse> arm(HttpRequest request) {
@@ -65,7 +65,7 @@ final class DisarmResource {
                 Caller.of(request),
                 "arm",
                 new ClusterInput.Arm(),
-                "Repeating is safe: arming an armed cluster changes nothing");
+                "Retrying is safe: arming an armed cluster has no effect");
     }
 
     private CompletionStage<HttpResponse> carry(
@@ -81,6 +81,6 @@ final class DisarmResource {
         return new Problem(
                 Code.UNSUPPORTED,
                 Carrier.sentence(refused.message()),
-                "Change the request as the detail says.");
+                "Correct the request and try again.");
     }
 }

@@ -42,7 +42,7 @@ record DiskFileView(
                                 file,
                                 Optional.empty(),
                                 false,
-                                "Whether a VM needs it is not known now"));
+                                "Cannot determine whether a VM needs this disk"));
     }
 
     /** A file that a VM of another name goes on with as soon as it starts. */
@@ -52,7 +52,7 @@ record DiskFileView(
                 file,
                 Optional.empty(),
                 false,
-                "VM '%s' goes on with it when it starts".formatted(heir));
+                "Will be used by VM '%s' when it starts".formatted(heir));
     }
 
     private static DiskFileView of(ServerName server, DiskFile file, VmState state) {
@@ -69,8 +69,8 @@ record DiskFileView(
                             file,
                             Optional.of(vm.legs().isEmpty() || vm.legs().contains(server)),
                             false,
-                            "A disk of VM '%s'".formatted(file.vm()))
-                    : left(server, file, vm.past().kept(), "Taken away from VM '%s'");
+                            "In use by VM '%s'".formatted(file.vm()))
+                    : left(server, file, vm.past().kept(), "Detached from VM '%s'");
         }
         return left(
                 server,
@@ -79,7 +79,7 @@ record DiskFileView(
                     case VmState.Absent absent -> absent.remains();
                     case Present present -> present.vm().past().kept();
                 },
-                "Left by an earlier VM '%s'");
+                "Orphaned by deleted VM '%s'");
     }
 
     /**
@@ -96,7 +96,7 @@ record DiskFileView(
         var remains = all.stream().filter(one -> isOf(one, file)).findFirst();
         boolean known = file.began().isPresent() || !file.aside();
         var words =
-                (known ? whose : "Left by a VM '%s' of an earlier cluster").formatted(file.vm());
+                (known ? whose : "Orphaned by VM '%s' from a previous cluster").formatted(file.vm());
         return view(
                 server,
                 file,

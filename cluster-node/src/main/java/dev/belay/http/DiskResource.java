@@ -21,7 +21,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /disks}: the files of mirrored disks on all servers, also of VMs that were deleted. */
 final class DiskResource {
-    private static final String LOOK = "See what is there: belay vm disks, or GET /api/v1/disks.";
+    private static final String LOOK = "List disk files: belay vm disks, or GET /api/v1/disks.";
 
     private final Admin admin;
     private final Carrier carrier;
@@ -165,13 +165,13 @@ final class DiskResource {
                                 Code.INVALID_PARAMETER,
                                 "The query parameter '%s' is missing. Nothing was changed."
                                         .formatted(name),
-                                "Give server and path as GET /api/v1/disks tells them."));
+                                "Specify server and path as listed by GET /api/v1/disks."));
     }
 
     private static ProblemException unknown(String server, String path) {
         return new ProblemException(
                 Code.DISK_NOT_FOUND,
-                "There is no file %s of a mirrored disk on a server '%s' that answers."
+                "Mirrored disk file %s was not found on server '%s', or the server is unreachable."
                         .formatted(Fields.shown(path, 200), Fields.shown(server)),
                 LOOK);
     }

@@ -29,10 +29,10 @@ final class Documents {
     static List<JsonNode> read(String text, Syntax syntax) throws Unreadable {
         var begin = text.stripLeading();
         if (begin.isEmpty()) {
-            throw new Unreadable("it is empty");
+            throw new Unreadable("the document is empty");
         }
         if (begin.startsWith("<")) {
-            throw new Unreadable("it is XML, as libvirt has it: Belay reads YAML and JSON");
+            throw new Unreadable("XML (such as a libvirt domain) is not supported; use YAML or JSON");
         }
         // All of JSON is YAML, but for its tabs and comments.
         if (syntax == Syntax.JSON || begin.matches("(?s)[{\\[/].*")) {
@@ -40,13 +40,13 @@ final class Documents {
                 return List.of(JSON.readTree(text));
             } catch (JsonProcessingException e) {
                 if (syntax == Syntax.JSON) {
-                    throw new Unreadable("it is not valid JSON: " + told(e));
+                    throw new Unreadable("invalid JSON: " + told(e));
                 }
             }
         }
         var documents = YamlDocuments.read(text);
         if (documents.isEmpty()) {
-            throw new Unreadable("there is nothing in it");
+            throw new Unreadable("the document contains no data");
         }
         return documents;
     }

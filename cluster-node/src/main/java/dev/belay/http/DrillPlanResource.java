@@ -98,12 +98,12 @@ final class DrillPlanResource {
                                     fields.text("zone", MOST_ZONE).orElse("UTC"),
                                     fields.flag("switchOff", false));
                         });
-        return carry(request, "monthly drills", Optional.of(time));
+        return carry(request, "schedule monthly drills", Optional.of(time));
     }
 
     CompletionStage<HttpResponse> end(HttpRequest request) {
         Query.of(request);
-        return carry(request, "end of the monthly drills", Optional.empty());
+        return carry(request, "cancel monthly drills", Optional.empty());
     }
 
     private CompletionStage<HttpResponse> carry(
@@ -112,7 +112,7 @@ final class DrillPlanResource {
         var wish = new DrillPlanInput.PlanDrills(monthly);
         return carrier.carry(
                         new Carrier.Wish(
-                                what, PATH, "Repeating is safe: it changes nothing more", true),
+                                what, PATH, "Retrying is safe: the request is idempotent", true),
                         admin.request(wish, Optional.of(caller.asks(wish))),
                         DrillPlanResource::refused)
                 .thenApply(plan -> Answers.json(200, DrillPlanView.of(plan, caller)));
@@ -122,6 +122,6 @@ final class DrillPlanResource {
         return new Problem(
                 refused.reason() == Reason.UNSUPPORTED ? Code.UNSUPPORTED : Code.CONFLICT,
                 Carrier.sentence(refused.message()),
-                "Nothing was changed. Time zones are those like Europe/Berlin, and UTC.");
+                "Nothing was changed. The time zone must be UTC or a name like Europe/Berlin.");
     }
 }

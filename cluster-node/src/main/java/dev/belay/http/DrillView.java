@@ -55,7 +55,7 @@ record DrillView(
                 Optional.empty(),
                 Optional.empty(),
                 Optional.empty(),
-                "No drill of %s was begun at this node".formatted(server),
+                "No drill for %s has been started from this node".formatted(server),
                 Optional.empty(),
                 List.of());
     }

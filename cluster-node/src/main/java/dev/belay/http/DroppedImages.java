@@ -71,14 +71,14 @@ final class DroppedImages {
                         .max()
                         .orElseThrow(() ->
                                 refusal(
-                                        "How large the disk '%s' is, is not known now: no server that has its newest bytes tells."
+                                        "Cannot determine the size of disk '%s': no server with an up-to-date copy has reported it."
                                                 .formatted(disk.name()),
-                                        "Keep its image in the specification, or repeat this when belay vm disks shows the disk."));
+                                        "Keep the image in the specification, or try again once the disk appears in 'belay vm disks'."));
         if (disk.sizeMiB() < size) {
             throw refusal(
-                    "The disk '%s' has %d MiB, and a disk with data never gets smaller."
+                    "Disk '%s' is %d MiB and cannot be shrunk because it contains data."
                             .formatted(disk.name(), size),
-                    "Write sizeMiB: %d or more in place of its image.".formatted(size));
+                    "Replace the image with sizeMiB: %d or more.".formatted(size));
         }
     }
 

@@ -65,13 +65,13 @@ final class EncryptionResource {
 
     CompletionStage<HttpResponse> begin(HttpRequest request) {
         Query.of(request);
-        return carry(request, "encryption", new EncryptionInput.Choose(true));
+        return carry(request, "enable encryption", new EncryptionInput.Choose(true));
     }
 
     CompletionStage<HttpResponse> end(HttpRequest request) {
         return carry(
                 request,
-                "end of the encryption",
+                "disable encryption",
                 Query.of(request, LOST_KEY)
                         .text(LOST_KEY)
                         .map(this::withoutKey)
@@ -90,11 +90,11 @@ final class EncryptionResource {
         if (!away.isEmpty()) {
             throw new ProblemException(
                     Code.CONFLICT,
-                    "%s would not know the new key, as it is off. Nothing was changed."
+                    "Cannot distribute a new key while nodes are unreachable: %s. Nothing was changed."
                             .formatted(String.join(", ", away)),
-                    "Ask again when all nodes are up, or remove it first: belay server remove");
+                    "Try again when all nodes are up, or remove the unreachable nodes first: belay server remove");
         }
-        return carry(request, "new key of " + name, new EncryptionInput.RenewKey(node.name()));
+        return carry(request, "rotate key of " + name, new EncryptionInput.RenewKey(node.name()));
     }
 
     private NodeInfo known(String name) {
@@ -104,8 +104,8 @@ final class EncryptionResource {
                 .orElseThrow(() ->
                         new ProblemException(
                                 Code.SERVER_NOT_FOUND,
-                                "There is no such node. Nothing was changed.",
-                                "See: belay server list, or GET /api/v1/servers."));
+                                "Node not found. Nothing was changed.",
+                                "List nodes: belay server list, or GET /api/v1/servers."));
     }
 
     /** A node that runs would not hear what others say to it readably. */
@@ -114,8 +114,8 @@ final class EncryptionResource {
         if (node.reachable()) {
             throw new ProblemException(
                     Code.CONFLICT,
-                    "%s answers, so it has its key. Nothing was changed.".formatted(name),
-                    "Leave it out: belay cluster encrypt --off");
+                    "Node %s is reachable, so it has not lost its key. Nothing was changed.".formatted(name),
+                    "Disable encryption without naming a node: belay cluster encrypt --off");
         }
         return new EncryptionInput.ForgetKey(node.name());
     }
@@ -124,7 +124,7 @@ final class EncryptionResource {
             HttpRequest request, String what, EncryptionInput wish) {
         return carrier.carry(
                         new Carrier.Wish(
-                                what, PATH, "Repeating is safe: it changes nothing more", true),
+                                what, PATH, "Retrying is safe: the request is idempotent", true),
                         admin.request(wish, Optional.of(Caller.of(request).asks(wish))),
                         EncryptionResource::refused)
                 .thenApply(after -> Answers.json(200, view(after)));

@@ -73,8 +73,8 @@ final class Entrance extends AllDirectives {
                 LOG.info(
                         "{} from {}{}: {} {}",
                         caller.name(),
-                        caller.from().isEmpty() ? "here" : caller.from(),
-                        caller.with().isEmpty() ? "" : " by " + Fields.shown(caller.with()),
+                        caller.from().isEmpty() ? "localhost" : caller.from(),
+                        caller.with().isEmpty() ? "" : " via " + Fields.shown(caller.with()),
                         request.method().value(),
                         Fields.shown(request.getUri().getPathString()));
             }
@@ -107,7 +107,7 @@ final class Entrance extends AllDirectives {
             }
             return Optional.of(
                     Caller.forbidden(
-                            "This takes the role %s, and %s is %s"
+                            "This operation requires the role %s, but %s has the role %s"
                                     .formatted(needed.word(), caller.name(), may.inWords())));
         }
         if (operation.isOfOneVm()) {
@@ -118,7 +118,7 @@ final class Entrance extends AllDirectives {
         return operation.isOfWholeCluster() && !may.isForAllVms()
                 ? Optional.of(
                         Caller.forbidden(
-                                "This concerns all VMs, and %s is %s"
+                                "This operation affects all VMs, but %s has the role %s"
                                         .formatted(caller.name(), may.inWords())))
                 : Optional.empty();
     }

@@ -85,7 +85,7 @@ final class EventFollower {
                 .handle((entries, thrown) -> {
                     if (thrown != null) {
                         // Ends the stream; the client comes back with the last id it has.
-                        log.warn("reading the journal from {} failed", from, thrown);
+                        log.warn("cluster log read failed at offset {}", from, thrown);
                         return Optional.empty();
                     }
                     var next = entries.isEmpty() ? from : entries.getLast().offset() + 1;

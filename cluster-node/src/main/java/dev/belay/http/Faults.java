@@ -32,9 +32,9 @@ final class Faults {
     static Problem notAnswering(Throwable thrown) {
         return new Problem(
                 Code.NOT_ANSWERING,
-                "Expected an answer from the cluster, but none came in time (%s). Nothing was changed."
+                "The cluster did not respond in time (%s). Nothing was changed."
                         .formatted(told(thrown)),
-                "Repeat the request, here or at another node. If it keeps failing, see /api/v1/health/ready and whether a majority of the voting nodes is up.");
+                "Try again on this or another node. If the error persists, check /api/v1/health/ready and make sure that the cluster has quorum.");
     }
 
     /** What a failure says about itself, in one line. */
@@ -42,7 +42,7 @@ final class Faults {
         var cause = cause(thrown);
         var message = cause.getMessage();
         if (cause instanceof TimeoutException) {
-            return "time-out";
+            return "timeout";
         }
         return message == null
                 ? cause.getClass().getSimpleName()
@@ -52,8 +52,8 @@ final class Faults {
     private static Problem malformed(String what) {
         return new Problem(
                 Code.MALFORMED_REQUEST,
-                "Expected a valid HTTP request, but: " + what,
-                "Correct the request; GET /api/v1/openapi.yaml describes each.");
+                "Invalid HTTP request: " + what,
+                "Correct the request. For the API reference, see GET /api/v1/openapi.yaml.");
     }
 
     private static Problem internal(Throwable thrown, String where) {
@@ -61,10 +61,10 @@ final class Faults {
         log.error("{} failed, reference {}", where, reference, thrown);
         return new Problem(
                 Code.INTERNAL,
-                "Expected to answer, but something in Belay is broken (reference "
+                "Internal error in Belay (reference "
                         + reference
                         + ").",
-                "Look for the reference in this node's log and report what stands there; see whether another node answers.");
+                "Search this node's log for the reference and include that entry in a bug report. In the meantime, try another node.");
     }
 
     private static Throwable cause(Throwable thrown) {

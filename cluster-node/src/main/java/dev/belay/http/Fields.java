@@ -55,11 +55,11 @@ final class Fields {
             fault(
                     field,
                     text.isBlank()
-                            ? "expected 1 to %d characters, but got none".formatted(most)
+                            ? "must not be empty (1 to %d characters)".formatted(most)
                             : text.length() > most
                                     ? "expected 1 to %d characters, but got %d"
                                             .formatted(most, text.length())
-                                    : "expected one line without control characters, but got '%s'; %s"
+                                    : "must be a single line without control characters, but got '%s'; %s"
                                             .formatted(shown(text), remedy(control.getAsInt())));
             return Optional.empty();
         }
@@ -68,8 +68,8 @@ final class Fields {
 
     private static String remedy(int control) {
         return control == '\n'
-                ? "to write it in several lines of YAML, begin it with > instead of |"
-                : "take out the character U+%04X".formatted(control);
+                ? "to wrap a value over several lines in YAML, use > instead of |"
+                : "remove the character U+%04X".formatted(control);
     }
 
     /** A text of any number of lines. */
@@ -86,7 +86,7 @@ final class Fields {
     private static Optional<String> whyNoLines(JsonNode value, int most) {
         if (!value.isValueNode()) {
             return Optional.of(
-                    "expected text, but got %s; begin it with | and write it below"
+                    "expected text, but got %s; use | and indent the text on the following lines"
                             .formatted(SpecParser.kind(value)));
         }
         var text = value.asText();
@@ -212,7 +212,7 @@ final class Fields {
             return List.of();
         }
         if (value.get().size() > most) {
-            fault(field, "expected at most %d, but got %d".formatted(most, value.get().size()));
+            fault(field, "at most %d entries are allowed, but got %d".formatted(most, value.get().size()));
             return List.of();
         }
         var all = new ArrayList<T>();
@@ -286,7 +286,7 @@ final class Fields {
     void refuseOthers(Set<String> passedOver) {
         var place = OtherWords.Place.of(path);
         // This is told once for all unknown fields, and for all objects of this kind.
-        var allowed = "; allowed here: " + String.join(", ", known);
+        var allowed = "; valid fields: " + String.join(", ", known);
         for (var property : node.properties()) {
             var name = property.getKey();
             if (known.contains(name) || passedOver.contains(name)) {

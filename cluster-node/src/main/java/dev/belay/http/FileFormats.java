@@ -52,7 +52,7 @@ final class FileFormats {
             faults.add(
                     new Fault(
                             field,
-                            "missing, and the file differs from server to server: %s. Put the same one on each"
+                            "missing, and the file's format differs between servers: %s. Copy the same file to every server"
                                     .formatted(found)));
         }
         if (!found.isEmpty()) {
@@ -64,7 +64,7 @@ final class FileFormats {
                     faults.add(
                             new Fault(
                                     field,
-                                    "missing; expected raw or qcow2, because no server answers that could look at the file"));
+                                    "missing, and no server is available to detect it; specify raw or qcow2"));
                     return "raw";
                 });
     }

@@ -13,7 +13,7 @@ public final class FileText {
 
     private FileText() {}
 
-    /** Tells why something cannot be read, in words that follow "but". */
+    /** Why the input cannot be read, as a lowercase clause. */
     public static final class Unreadable extends Exception {
         private static final long serialVersionUID = 1;
 
@@ -35,7 +35,7 @@ public final class FileText {
             // Nothing is guessed: with one wrong letter a path would name another file.
             var read = out.flip().toString();
             throw new Unreadable(
-                    "it is not %s text from line %d on: save it as UTF-8"
+                    "invalid %s on line %d; save the file as UTF-8"
                             .formatted(charset, line(read, read.length())));
         }
         return MARK.matcher(out.flip()).replaceAll("");

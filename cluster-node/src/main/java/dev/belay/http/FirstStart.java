@@ -57,7 +57,7 @@ record FirstStart(CloudInit cloudInit, CloudNetwork network) {
         if (size > MOST_BYTES) {
             vm.fault(
                     "cloudInit",
-                    "expected %d bytes at most, but got %d: let the guest fetch the rest itself"
+                    "must not exceed %d bytes, but got %d; have the guest download larger content"
                             .formatted(MOST_BYTES, size));
         }
         return new FirstStart(new CloudInit(hostname, keys, userData, instance), network);
@@ -83,21 +83,21 @@ record FirstStart(CloudInit cloudInit, CloudNetwork network) {
         var config = wish.lines("networkConfig", MOST_BYTES);
         config.flatMap(UserData::networkFault).ifPresent(why -> wish.fault("networkConfig", why));
         if (!wish.has("address") && (gateway.isPresent() || !dns.isEmpty())) {
-            wish.fault("address", "missing; gateway and dns need it");
+            wish.fault("address", "missing; required when gateway or dns is set");
         }
         if (address.isPresent() && config.isPresent()) {
-            wish.fault("address", "expected either address or networkConfig, but got both");
+            wish.fault("address", "specify either address or networkConfig, not both");
         }
         if (address.isPresent() && vm.isEmpty("nics")) {
-            wish.fault("address", "the VM has no NIC for it; add nics: [{bridge: br0}]");
+            wish.fault("address", "the VM has no NIC to assign it to; add nics: [{bridge: br0}]");
         }
         if (address.isPresent()
                 && gateway.isPresent()
                 && address.get().contains(":") != gateway.get().contains(":")) {
-            wish.fault("gateway", "expected the same IP version as in address");
+            wish.fault("gateway", "must use the same IP version as address");
         }
         if (gateway.isPresent() && address.orElse("").startsWith(gateway.get() + "/")) {
-            wish.fault("gateway", "expected the router's address, but got the guest's own");
+            wish.fault("gateway", "must be the router's address, not the guest's own");
         }
         var refresh = wish.flag("refreshNetwork");
         return new CloudNetwork(refresh, config, address, gateway, dns);
@@ -132,7 +132,7 @@ record FirstStart(CloudInit cloudInit, CloudNetwork network) {
 
         if (!found.isEmpty()) {
             found.add(
-                    "cloud-init runs once. If the VM has started already, also set a new cloudInit.instance when you fix this.");
+                    "cloud-init runs only once. If the VM has already booted, also set a new cloudInit.instance when you fix this.");
         }
         spec.cloudNetwork()
                 .address()

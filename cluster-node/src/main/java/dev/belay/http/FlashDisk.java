@@ -28,12 +28,12 @@ final class FlashDisk {
             if (disk.isFlash() && !(isSecure && isAsBelayMakesIt(disk))) {
                 vm.fault(
                         field + ".bus",
-                        "flash is only for the disk '%s' that Belay adds by itself for firmware: uefi-secure; leave this disk out, or write virtio or sata"
+                        "flash is reserved for the disk '%s', which Belay adds automatically for firmware: uefi-secure; remove this disk, or use virtio or sata"
                                 .formatted(NAME));
             } else if (isSecure && !disk.isFlash() && disk.name().equals(NAME)) {
                 vm.fault(
                         field + ".name",
-                        "Secure Boot needs this name for its own disk; take another");
+                        "this name is reserved for the Secure Boot disk; choose another");
             }
         }
         if (!isSecure) {
@@ -43,7 +43,7 @@ final class FlashDisk {
         if (others.size() == SpecReader.MOST_DISKS) {
             vm.fault(
                     "disks",
-                    "expected %d at most, because Secure Boot needs one for itself"
+                    "at most %d disks are allowed, because Secure Boot adds one"
                             .formatted(SpecReader.MOST_DISKS - 1));
         }
         var flash =

@@ -71,16 +71,16 @@ final class ForeignPages {
     private static Problem unknown(String host) {
         return new Problem(
                 Code.FOREIGN_PAGE,
-                "Expected a request to a node's address or name, but it is to '%s', as a page of another site would send it. Nothing was changed."
+                "Host '%s' is not a known node name or address, so the request was blocked as possible DNS rebinding. Nothing was changed."
                         .formatted(Fields.shown(host, LONGEST_SHOWN)),
-                "Use the address, or send the token. If people call the node by this name, add it to the node's line in /etc/hosts, and restart the node.");
+                "Use the node's IP address, or send the token. To allow this name, add it to the node's line in /etc/hosts and restart the node.");
     }
 
     private static Problem sentBy(String site) {
         return new Problem(
                 Code.FOREIGN_PAGE,
-                "Expected no orders from pages of other sites, but a page of '%s' sent this one. Nothing was changed."
+                "Cross-origin request from '%s' was blocked. Nothing was changed."
                         .formatted(Fields.shown(site, LONGEST_SHOWN)),
-                "If that page is yours, let its server give the order, without the header Origin.");
+                "If this is your site, send the request from its backend, without an Origin header.");
     }
 }

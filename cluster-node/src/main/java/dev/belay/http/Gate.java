@@ -61,18 +61,18 @@ public final class Gate {
         return hasAccounts
                 ? new Problem(
                         Problem.Code.UNAUTHORIZED,
-                        "Expected somebody with an account, but %s. Nothing was changed."
+                        "Authentication required: %s. Nothing was changed."
                                 .formatted(
                                         tried
-                                                ? "this login or token lets nobody in, or not any more"
-                                                : "got neither a login nor a token"),
-                        "Log in: belay login <address>. A program sends its token as 'Authorization: Bearer <token>', and belay takes that from --token-file <file>. On the server itself root needs neither.",
+                                                ? "the session or token is invalid or has expired"
+                                                : "you are not logged in and sent no token"),
+                        "Log in with 'belay login <address>'. To use an API token, pass --token-file <file> or send 'Authorization: Bearer <token>'. On the server itself, root needs no credentials.",
                         Map.of(ACCOUNTS, true))
                 : new Problem(
                         Problem.Code.UNAUTHORIZED,
-                        "Expected this node's token, but %s. Nothing was changed."
-                                .formatted(tried ? "got another one" : "got none"),
-                        "It is in the file that belay.http.token-file names there: give it to belay with --token-file <file>, or send it as 'Authorization: Bearer <token>'.",
+                        "This node requires a token, but %s. Nothing was changed."
+                                .formatted(tried ? "the one sent is invalid" : "none was sent"),
+                        "The token is in the file set by belay.http.token-file on that node. Pass it with --token-file <file>, or send 'Authorization: Bearer <token>'.",
                         Map.of(ACCOUNTS, false));
     }
 }

@@ -121,11 +121,11 @@ final class Guesses {
                     && toldAt.filter(at -> now - at < TOLD).isEmpty()) {
                 toldAt = Optional.of(now);
                 LOG.warn(
-                        "{} wrong passwords for {} from {}: from now on it may try once in {} s",
+                        "{} failed logins for {} from {}: limiting to one attempt every {} s",
                         who.free(),
                         who.name()
-                                .map(one -> isThere ? one : "a name that nobody has")
-                                .orElse("several names"),
+                                .map(one -> isThere ? one : "an unknown user")
+                                .orElse("multiple users"),
                         address,
                         PAUSE.toSeconds());
             }

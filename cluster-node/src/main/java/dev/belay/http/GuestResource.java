@@ -123,17 +123,17 @@ final class GuestResource {
                                         new Problem(
                                                 Code.CONFLICT,
                                                 Carrier.sentence(refused.message()),
-                                                "See where it stands: belay vm show %s, or GET /api/v1/vms/%s."
+                                                "Check the VM's status: belay vm show %s, or GET /api/v1/vms/%s."
                                                         .formatted(vm, vm))));
     }
 
     private static ProblemException noWebSocket(GuestDoor door) {
         return new ProblemException(
                 Code.UPGRADE_REQUIRED,
-                "Expected a WebSocket, as a guest's %s sends and takes bytes all the time."
+                "The guest's %s requires a WebSocket connection."
                         .formatted(door.word()),
                 door == GuestDoor.SCREEN
-                        ? "Use belay vm screen <name>, or a viewer like noVNC. One picture: GET …/screenshot."
-                        : "Use belay vm terminal <name>. What it wrote last: GET …/console.");
+                        ? "Use belay vm screen <name>, or a viewer such as noVNC. For a screenshot, use GET …/screenshot."
+                        : "Use belay vm terminal <name>. For recent output, use GET …/console.");
     }
 }

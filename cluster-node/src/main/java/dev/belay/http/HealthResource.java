@@ -43,7 +43,7 @@ final class HealthResource {
                 new Problem(
                         Code.NOT_READY,
                         "Node %s is not ready: %s.".formatted(readiness.node(), readiness.why()),
-                        "Wait and ask again, or ask another node. It needs a majority of the voting nodes.",
+                        "Try again later, or use another node. A node needs quorum to become ready.",
                         more));
     }
 
@@ -54,7 +54,7 @@ final class HealthResource {
             throw new ProblemException(
                     Code.NOT_READY,
                     "This node is not ready.",
-                    "Wait and ask again, or ask another node. To those who have its token it says why.");
+                    "Try again later, or use another node. Authenticate to see the reason.");
         }
         return CompletableFuture.completedFuture(Answers.json(200, Map.of("ready", true)));
     }

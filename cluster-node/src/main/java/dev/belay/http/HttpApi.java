@@ -405,8 +405,8 @@ public final class HttpApi extends AllDirectives {
                 .handleNotFound(
                         problem(
                                 Code.UNKNOWN_PATH,
-                                "There is nothing at this path",
-                                "The paths are /api/v1/vms, /api/v1/disks, /api/v1/backups, /api/v1/servers, /api/v1/overview, /api/v1/concerns, /api/v1/changes, /api/v1/drills, /api/v1/alerts/test, /api/v1/session, /api/v1/users, /api/v1/tokens, /api/v1/disarm, /api/v1/arm, /api/v1/events, /api/v1/metrics, /api/v1/health/live, /api/v1/health/ready, /api/v1/cluster/version, /api/v1/cluster/encryption and /api/v1/openapi.yaml, which describes them. The page for people is at /."))
+                                "Path not found",
+                                "Available paths: /api/v1/vms, /api/v1/images, /api/v1/disks, /api/v1/backups, /api/v1/servers, /api/v1/overview, /api/v1/concerns, /api/v1/changes, /api/v1/drills, /api/v1/alerts/test, /api/v1/session, /api/v1/users, /api/v1/tokens, /api/v1/disarm, /api/v1/arm, /api/v1/events, /api/v1/metrics, /api/v1/health/live, /api/v1/health/ready, /api/v1/cluster/version, /api/v1/cluster/encryption and /api/v1/openapi.yaml, which describes them. The web console is at /."))
                 .handleAll(
                         MethodRejection.class,
                         all -> methods(all.stream().map(MethodRejection::supported).toList()))
@@ -415,16 +415,16 @@ public final class HttpApi extends AllDirectives {
                         _ ->
                                 problem(
                                         Code.NOT_ACCEPTABLE,
-                                        "This path answers with text/event-stream only",
+                                        "This endpoint returns only text/event-stream",
                                         "Send 'Accept: text/event-stream' or no Accept header."))
                 .handle(
                         Rejection.class,
                         rejection ->
                                 problem(
                                         Code.MALFORMED_REQUEST,
-                                        "The request was refused: "
+                                        "The request was rejected: "
                                                 + rejection.getClass().getSimpleName(),
-                                        "Correct the request; GET /api/v1/openapi.yaml describes each."))
+                                        "Correct the request. For the API reference, see GET /api/v1/openapi.yaml."))
                 .build();
     }
 
@@ -435,7 +435,7 @@ public final class HttpApi extends AllDirectives {
                         Answers.problem(
                                 new Problem(
                                         Code.METHOD_NOT_ALLOWED,
-                                        "Expected %s here, but got %s. Nothing was changed."
+                                        "This endpoint supports %s, but not %s. Nothing was changed."
                                                 .formatted(names, request.method().name()),
                                         "Use " + names + "."),
                                 path(request),

@@ -65,7 +65,7 @@ public final class HttpServer {
                 .exceptionallyCompose(thrown ->
                         CompletableFuture.failedFuture(
                                 new IllegalStateException(
-                                        "Expected to listen on %s port %d for the API, but: %s"
+                                        "The API cannot listen on %s port %d: %s"
                                                 .formatted(
                                                         endpoint.address(),
                                                         endpoint.port(),

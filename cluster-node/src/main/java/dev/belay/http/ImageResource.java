@@ -24,7 +24,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 /** {@code /images}: what disks begin as and CD drives have, the same on all servers. */
 final class ImageResource {
     private static final String PATH = "/api/v1/images";
-    private static final String EXISTING = "See those that exist: belay image list, or GET " + PATH;
+    private static final String EXISTING = "List images: belay image list, or GET " + PATH;
 
     private final Admin admin;
     private final Carrier carrier;
@@ -94,7 +94,7 @@ final class ImageResource {
     private static String why(
             Map<ServerName, Map<String, String>> copies, ServerName server, ClusterImage image) {
         return copies.getOrDefault(server, Map.of())
-                .getOrDefault(image.reference(), "it has not come yet");
+                .getOrDefault(image.reference(), "not downloaded yet");
     }
 
     private List<VmName> users(ClusterImage image) {
@@ -113,14 +113,14 @@ final class ImageResource {
                         .orElseThrow(() ->
                                 new ProblemException(
                                         Code.INVALID_PARAMETER,
-                                        "Expected parameter 'from' to be the absolute path of a file on the server that is asked. Nothing was changed.",
-                                        "Write ?from=/srv/debian.qcow2, for example."));
+                                        "Parameter 'from' must be the absolute path of a file on the server that receives the request. Nothing was changed.",
+                                        "For example: ?from=/srv/debian.qcow2"));
         if (!ClusterImage.NAME.matcher(name).matches()) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
-                    "Expected the image's name to be 1 to 60 letters, digits, '.', '_' or '-' that start with a letter or digit, but got '%s'. Nothing was changed."
+                    "Invalid image name '%s': use 1 to 60 letters, digits, '.', '_' or '-', starting with a letter or digit. Nothing was changed."
                             .formatted(Query.shown(name)),
-                    "Give it another name: belay image add <file> --as <name>");
+                    "Choose another name: belay image add <file> --as <name>");
         }
         var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
         return refuseIfThere(name)
@@ -133,7 +133,7 @@ final class ImageResource {
                                                 Code.CONFLICT,
                                                 Carrier.sentence(refused.message())
                                                         + " Nothing was changed.",
-                                                "Fix that, then repeat the request.")))
+                                                "Fix the problem and try again.")))
                 .thenApply(news ->
                         HttpResponse.create()
                                 .withEntity(
@@ -153,9 +153,9 @@ final class ImageResource {
                                             server -> why(copies, server, known.get()).isEmpty())) {
                                 throw new ProblemException(
                                         Code.CONFLICT,
-                                        "There is an image '%s' already. Nothing was changed."
+                                        "Image '%s' already exists. Nothing was changed."
                                                 .formatted(name),
-                                        "Take another name, or remove that one first: belay image remove "
+                                        "Choose another name, or remove the existing image first: belay image remove "
                                                 + name);
                             }
                             return true;
@@ -171,8 +171,8 @@ final class ImageResource {
         if (!admin.isCurrent()) {
             throw new ProblemException(
                     Code.NOT_READY,
-                    "This node does not know just now which VMs there are, and whether they need the image. Nothing was changed.",
-                    "Try again in some seconds, or at another node.");
+                    "Cannot check whether the image is in use, because this node's VM list may be out of date. Nothing was changed.",
+                    "Try again in a few seconds, or use another node.");
         }
         var image = admin.images().find(name).orElseThrow(() -> notFound(name));
         var users = users(image);
@@ -183,9 +183,9 @@ final class ImageResource {
         var wish = new ImageInput.RemoveImage(name);
         return carrier.carry(
                         new Carrier.Wish(
-                                "removal of image " + name,
+                                "remove image " + name,
                                 PATH,
-                                "Repeating is safe: if it was carried out, the repeat is refused with 'image-not-found'",
+                                "Retrying is safe: if the image was removed, the retry fails with 'image-not-found'",
                                 true),
                         admin.request(wish, by.asks(wish)),
                         refused -> refused(name, refused))
@@ -202,9 +202,9 @@ final class ImageResource {
         var wish = new ImageInput.AddImage(image);
         return carrier.carry(
                         new Carrier.Wish(
-                                "return of image " + name,
+                                "restore image " + name,
                                 PATH,
-                                "Repeating is safe: the image stays while a VM names it",
+                                "Retrying is safe: the image is kept as long as a VM uses it",
                                 true),
                         admin.request(wish, by.asks(wish)),
                         refused -> refused(name, refused))
@@ -214,12 +214,12 @@ final class ImageResource {
     private static ProblemException inUse(String name, List<VmName> users) {
         return new ProblemException(
                 Code.CONFLICT,
-                "The image '%s' is in use: VM %s %s it. Nothing was changed."
+                "Image '%s' is in use by %s %s. Nothing was changed."
                         .formatted(
                                 name,
-                                users.stream().map(VmName::value).collect(Collectors.joining(", ")),
-                                users.size() == 1 ? "names" : "name"),
-                "Take it out of their CD drives (belay vm eject), or delete these VMs. A mirrored disk that has data needs no image any more: write its sizeMiB in place of that (belay vm change -f).");
+                                users.size() == 1 ? "VM" : "VMs",
+                                users.stream().map(VmName::value).collect(Collectors.joining(", "))),
+                "Eject the image (belay vm eject), or delete the VMs that use it. A mirrored disk no longer needs its image once it holds data: replace image with sizeMiB in the specification (belay vm change -f).");
     }
 
     private static Problem refused(String name, Outcome.Refused<Images> refused) {
@@ -236,7 +236,7 @@ final class ImageResource {
     private static ProblemException notFound(String name) {
         return new ProblemException(
                 Code.IMAGE_NOT_FOUND,
-                "There is no image '%s'. Nothing was changed.".formatted(Query.shown(name)),
+                "Image '%s' not found. Nothing was changed.".formatted(Query.shown(name)),
                 EXISTING);
     }
 }

@@ -70,7 +70,7 @@ public final class JoinPort {
                             || !request.getUri().getPathString().equals(PATH)) {
                         throw new ProblemException(
                                 Code.UNKNOWN_PATH,
-                                "Machines join here, and nothing else is answered.",
+                                "This port accepts only requests to join the cluster.",
                                 "See: belay join --help");
                     }
                     if (!rate.admitsOneMore()) {
@@ -80,6 +80,6 @@ public final class JoinPort {
                 })
                 .exceptionallyCompose(thrown ->
                         CompletableFuture.completedFuture(
-                                Answers.problem(Faults.problem(thrown, "a join"), PATH)));
+                                Answers.problem(Faults.problem(thrown, "join request"), PATH)));
     }
 }

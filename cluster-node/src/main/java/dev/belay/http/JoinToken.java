@@ -35,7 +35,7 @@ final class JoinToken {
                             MessageDigest.getInstance("SHA-256")
                                     .digest(token.getBytes(StandardCharsets.UTF_8)));
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("Every Java has SHA-256", e);
+            throw new IllegalStateException("SHA-256 is not available in this JDK", e);
         }
     }
 }

@@ -48,7 +48,7 @@ final class Json {
             return MAPPER.writeValueAsString(value);
         } catch (JsonProcessingException e) {
             throw new IllegalStateException(
-                    "Expected to write " + value.getClass().getName() + " as JSON, but could not",
+                    "Cannot serialize " + value.getClass().getName() + " as JSON",
                     e);
         }
     }

@@ -60,12 +60,12 @@ record MaintenanceView(
 
     private String left() {
         if (empty) {
-            return "It is empty.";
+            return "Evacuation is complete.";
         }
         long stay = remaining.stream().filter(departure -> !departure.moves()).count();
         return stay == 0
-                ? "VMs on their way off it: %d.".formatted(remaining.size())
-                : "VMs on it, or down since they left it: %d, of which %d stay so until you do something about them."
+                ? "VMs still being evacuated: %d.".formatted(remaining.size())
+                : "VMs still on this server, or down since leaving it: %d (%d requiring manual action)."
                         .formatted(remaining.size(), stay);
     }
 }

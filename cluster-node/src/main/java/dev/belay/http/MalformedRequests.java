@@ -18,8 +18,8 @@ public final class MalformedRequests extends ParsingErrorHandler {
         var problem =
                 new Problem(
                         status.intValue() == 413 ? Code.BODY_TOO_LARGE : Code.MALFORMED_REQUEST,
-                        "Expected an HTTP/1.1 request, but: " + error.summary() + ".",
-                        "Correct the request; GET /api/v1/openapi.yaml describes each.");
+                        "Invalid HTTP/1.1 request: " + error.summary() + ".",
+                        "Correct the request. For the API reference, see GET /api/v1/openapi.yaml.");
         return Answers.problem(problem, "");
     }
 }

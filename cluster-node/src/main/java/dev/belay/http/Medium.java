@@ -32,7 +32,7 @@ record Medium(String drive, Optional<String> image) {
         if (vm.cdroms().stream().noneMatch(one -> one.name().equals(drive))) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
-                    "VM '%s' has no CD drive '%s'; it has: %s. Nothing was changed."
+                    "VM '%s' has no CD drive '%s' (available: %s). Nothing was changed."
                             .formatted(
                                     vm.name(),
                                     Fields.shown(drive),
@@ -41,7 +41,7 @@ record Medium(String drive, Optional<String> image) {
                                             : vm.cdroms().stream()
                                                     .map(CdromSpec::name)
                                                     .collect(Collectors.joining(", "))),
-                    "A VM gets another drive while it is stopped: add it to 'cdroms' in its file, then belay vm change -f <file>.");
+                    "To add a drive, stop the VM, add the drive to 'cdroms' in its specification, and run belay vm change -f <file>.");
         }
         return vm.withCdroms(
                 vm.cdroms().stream()

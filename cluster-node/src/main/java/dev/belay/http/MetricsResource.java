@@ -73,12 +73,12 @@ final class MetricsResource {
                         all.add(
                                 histogram(
                                         "belay_lease_renewal_seconds",
-                                        "How long it took until the server's lease was renewed.",
+                                        "Time taken to renew this server's lease.",
                                         renewals)));
         all.add(
                 histogram(
                         "belay_journal_append_seconds",
-                        "How long it took until a majority had stored what this node decided.",
+                        "Time taken to commit this node's writes to the cluster log.",
                         admin.journalAppends()));
         var seen = SeenCluster.by(admin, caller);
         if (seen.isCurrent()) {
@@ -150,7 +150,7 @@ final class MetricsResource {
         var self = admin.readiness().node();
         return gauge(
                 "belay_component_health",
-                "How a part of the server is: 0 healthy, 1 unknown, 2 degraded, 3 failed.",
+                "Health of a server component: 0 healthy, 1 unknown, 2 degraded, 3 failed.",
                 admin.nodes().stream()
                         .filter(node -> node.name().equals(self))
                         .flatMap(node -> node.server().flatMap(ServerState::live).stream())
@@ -180,7 +180,7 @@ final class MetricsResource {
         return List.of(
                 gauge(
                         "belay_vm_up",
-                        "Whether a VM runs that should: 0 also when nobody knows.",
+                        "Whether a VM that should be running is up: 1 if up, 0 if down or unknown.",
                         wanted.stream()
                                 .map(vm ->
                                         value(
@@ -189,7 +189,7 @@ final class MetricsResource {
                                                 vm.getKey().value()))),
                 gauge(
                         "belay_vm_protected",
-                        "Whether the next failure is covered for a VM that should run.",
+                        "Whether a VM that should be running is protected against the next failure.",
                         wanted.stream()
                                 .map(vm ->
                                         value(
@@ -198,12 +198,12 @@ final class MetricsResource {
                                                 vm.getKey().value()))),
                 gauge(
                         "belay_vm_info",
-                        "Where a VM is, and what its level is.",
+                        "Placement and protection level of a VM.",
                         seen.vms().stream().map(MetricsResource::info)),
                 new CounterSnapshot(
                         new MetricMetadata(
                                 "belay_vm_failovers",
-                                "Failovers of a VM in its life, without planned moves."),
+                                "Failovers since the VM was created, excluding planned migrations."),
                         seen.vms().stream()
                                 .map(vm ->
                                         new CounterDataPointSnapshot(
@@ -214,7 +214,7 @@ final class MetricsResource {
                                 .toList()),
                 gauge(
                         "belay_vm_last_failover_seconds",
-                        "How long a VM's last failover took, from the first sign to the VM running again.",
+                        "Duration of the VM's last failover, from the first sign of failure until the VM was running again.",
                         seen.vms().stream()
                                 .flatMap(vm ->
                                         vm.vm().reports().reversed().stream()
@@ -251,35 +251,35 @@ final class MetricsResource {
         return List.of(
                 ofEach(
                         "belay_server_up",
-                        "Whether a server answers and may run VMs.",
+                        "Whether a server is reachable and allowed to run VMs.",
                         servers,
                         "server",
                         ServerView::name,
                         server -> server.answers() ? 1 : 0),
                 ofEach(
                         "belay_server_memory_bytes",
-                        "What a server has for VMs.",
+                        "Total memory for VMs on a server.",
                         servers,
                         "server",
                         ServerView::name,
                         server -> server.memoryMiB() * BYTES_PER_MIB),
                 ofEach(
                         "belay_server_memory_free_bytes",
-                        "What of that no VM has reserved.",
+                        "Memory for VMs that is not yet reserved on a server.",
                         servers,
                         "server",
                         ServerView::name,
                         server -> server.freeMiB() * BYTES_PER_MIB),
                 gauge(
                         "belay_journal_votes_to_spare",
-                        "How many more voting nodes may fail before all VMs stand still.",
+                        "Number of additional voting nodes that can fail without losing quorum, which would pause all VMs.",
                         Stream.of(value(votes.toSpare()))));
     }
 
     private static MetricSnapshot concerns(Status status) {
         return gauge(
                 "belay_concerns",
-                "What is not as it should be, as belay status tells it. Somebody has to act if urgency is now or soon.",
+                "Number of open problems, as shown by belay status. Action is required if urgency is now or soon.",
                 status.concerns().stream()
                         .collect(
                                 Collectors.groupingBy(
@@ -308,42 +308,42 @@ final class MetricsResource {
                 counter(
                         pairs,
                         "checkpoints",
-                        "Checkpoints that the VM has passed in lockstep.",
+                        "Lockstep checkpoints completed.",
                         pair -> Optional.of((double) pair.checkpoints())),
                 counter(
                         pairs,
                         "diverged_checkpoints",
-                        "Those of them that came early, because the two copies said different things.",
+                        "Checkpoints triggered early because the output of the primary and secondary diverged.",
                         pair -> Optional.of((double) pair.diverged())),
                 counter(
                         pairs,
                         "paused_seconds",
-                        "How long checkpoints have paused the VM.",
+                        "Total time the VM was paused for checkpoints.",
                         pair -> Optional.of(pair.pausedMillis() / 1000.0)),
                 counter(
                         pairs,
                         "sent_bytes",
-                        "What was sent to the second server for them.",
+                        "Checkpoint data sent to the secondary.",
                         pair -> pair.sentBytes().map(Long::doubleValue)),
                 figure(
                         pairs,
                         "pause_seconds",
-                        "How long a checkpoint typically paused the VM lately.",
+                        "Typical duration of recent checkpoint pauses.",
                         pair -> pair.pauseMillis() / 1000.0),
                 figure(
                         pairs,
                         "longest_pause_seconds",
-                        "The longest pause lately.",
+                        "Longest recent checkpoint pause.",
                         pair -> pair.longestPauseMillis() / 1000.0),
                 figure(
                         pairs,
                         "checkpoint_delay_seconds",
-                        "From one checkpoint to the next when nothing asks for one.",
+                        "Interval between periodic checkpoints.",
                         pair -> pair.delayMillis() / 1000.0),
                 figure(
                         pairs,
                         "latency_budget_seconds",
-                        "What that delay shall not exceed.",
+                        "Target upper limit for the checkpoint interval.",
                         pair -> pair.budgetMillis() / 1000.0));
     }
 

@@ -25,6 +25,6 @@ final class NameProposal {
         }
         var whole = Character.isDigit(plain.charAt(0)) ? prefix + "-" + plain : plain;
         var cut = whole.substring(0, Math.min(LONGEST, whole.length())).replaceAll("-$", "");
-        return "; '" + cut + "' would do";
+        return "; '" + cut + "' would be valid";
     }
 }

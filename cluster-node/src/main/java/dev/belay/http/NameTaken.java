@@ -16,27 +16,27 @@ final class NameTaken {
         if (vm.deleting()) {
             return new Problem(
                     Code.NAME_TAKEN,
-                    "The VM '%s' is being deleted. Nothing was changed.".formatted(name),
-                    "Create it when it is gone: belay vm list",
+                    "VM '%s' is being deleted. Nothing was changed.".formatted(name),
+                    "Try again once it is no longer listed: belay vm list",
                     Map.of("asDescribed", false));
         }
         var differences = SpecDifferences.between(vm.spec(), wish);
         return differences.isEmpty()
                 ? new Problem(
                         Code.NAME_TAKEN,
-                        "There is a VM named '%s' already, as described. Nothing was changed."
+                        "VM '%s' already exists with the same specification. Nothing was changed."
                                 .formatted(name),
-                        "Nothing is to be done. In scripts belay vm create --if-missing takes that for success, and so does ?ifMissing=true.",
+                        "No action is needed. To treat this as success in scripts, use belay vm create --if-missing, or ?ifMissing=true.",
                         Map.of("asDescribed", true, "differences", differences))
                 : new Problem(
                         Code.NAME_TAKEN,
-                        "There is a VM named '%s' already, but a different one: %s. Nothing was changed."
+                        "VM '%s' already exists with a different specification: %s. Nothing was changed."
                                 .formatted(
                                         name,
                                         differences.stream()
                                                 .map(Difference::told)
                                                 .collect(Collectors.joining("; "))),
-                        "To change it: belay vm change -f <file>, or PUT /api/v1/vms/%s. For a second VM choose another name."
+                        "To change it: belay vm change -f <file>, or PUT /api/v1/vms/%s. To create a second VM, choose another name."
                                 .formatted(name),
                         Map.of("asDescribed", false, "differences", differences));
     }

@@ -75,14 +75,14 @@ record NamedImages(Images known) {
             faults.add(
                     new Fault(
                             field + ".kind",
-                            "expected mirrored or ephemeral: such a disk begins as an image of the cluster, and nobody writes to that"));
+                            "must be mirrored or ephemeral, because cluster images are read-only templates"));
         }
         var format = found.endsWith(".iso") ? "raw" : "qcow2";
         if (!disk.format().isEmpty() && !disk.format().equals(format)) {
             faults.add(
                     new Fault(
                             field + ".format",
-                            "the image '%s' is %s; leave format out"
+                            "image '%s' is %s; omit format"
                                     .formatted(name.get(), format)));
         }
         return disk.withPath(found).withFormat(format);
@@ -99,7 +99,7 @@ record NamedImages(Images known) {
             faults.add(
                     new Fault(
                             field + ".image",
-                            "'%s' is the image of a disk, and no medium for a CD drive"
+                            "'%s' is a disk image, not an ISO"
                                     .formatted(ClusterImage.shown(found))));
         }
         return new CdromSpec(drive.name(), Optional.of(found));
@@ -117,7 +117,7 @@ record NamedImages(Images known) {
                     faults.add(
                             new Fault(
                                     field,
-                                    "expected %s, or an image of the cluster (%s), but got '%s'"
+                                    "expected %s, or a cluster image (%s), but got '%s'"
                                             .formatted(
                                                     SpecReader.PATH_FORM,
                                                     names(),
@@ -128,7 +128,7 @@ record NamedImages(Images known) {
 
     private String names() {
         return known.all().isEmpty()
-                ? "there is none yet: belay image add"
+                ? "none yet; see belay image add"
                 : known.all().stream()
                         .map(ClusterImage::name)
                         .sorted()

@@ -116,7 +116,7 @@ record NodeView(
     private static String cut(NodeInfo node) {
         return node.cutOffFrom().isEmpty()
                 ? ""
-                : " It and %s do not hear each other, though others hear both: look at the network between them."
+                : " It has no connection to %s, although other nodes can reach both sides. Check the network between them."
                         .formatted(
                                 node.cutOffFrom().stream()
                                         .map(ServerName::value)
@@ -126,7 +126,7 @@ record NodeView(
     private static String clock(NodeInfo node) {
         return node.clockAhead()
                 .map(ahead ->
-                        " Its clock is %d s %s that of the node that answers: let NTP set them."
+                        " Its clock is %d s %s the node you are connected to. Synchronize the clocks with NTP."
                                 .formatted(
                                         Math.round(ahead.abs().toMillis() / 1000.0),
                                         ahead.isNegative() ? "behind" : "ahead of"))
@@ -136,7 +136,7 @@ record NodeView(
     private static String fenceAgent(NodeInfo node) {
         return node.fenceAgentTrouble()
                 .map(why ->
-                        " From the node that answers, its fence agent is of no use: " + why + ".")
+                        " Its fence agent does not work from the node you are connected to: " + why + ".")
                 .orElse("");
     }
 
@@ -153,12 +153,12 @@ record NodeView(
     /** Where it stands and why, without what else there is to say of it. */
     static String standing(NodeInfo node, Optional<Disarming> disarming) {
         if (node.state().equals("absent") && node.role().equals("server")) {
-            return "It is configured but never joined the cluster. Start Belay on it.";
+            return "The server is configured but has never joined the cluster. Start Belay on it.";
         }
         if (!node.role().equals("server")) {
             return node.reachable()
-                    ? "It votes and runs no VMs."
-                    : "It does not answer this node. VMs go on, but if it is away, one more lost node may stop everything.";
+                    ? "The witness votes for quorum and runs no VMs."
+                    : "The witness is not responding. VMs keep running, but if it is down, one more node failure may pause them all.";
         }
         return explanation(node, node.server().orElse(new Unknown()), disarming)
                 + node.server()
@@ -172,46 +172,45 @@ record NodeView(
             NodeInfo node, ServerState state, Optional<Disarming> disarming) {
         return switch (state) {
             case Unknown _ ->
-                    "It was never admitted as a server. It is as soon as its node asks and a majority of the voting nodes answers.";
+                    "The server has not been admitted yet. It will be admitted once it connects and the cluster has quorum.";
             case Live live when node.reachable() ->
-                    "It is up: %d of %d MiB are reserved for VMs."
+                    "The server is up, with %d of %d MiB reserved for VMs."
                                     .formatted(live.reservedMiB(), live.server().memoryMiB())
                             + live.qemu()
                                     .flatMap(Qemu::unproven)
-                                    .map(why -> " No VM runs in lockstep there: " + why + ".")
+                                    .map(why -> " Lockstep is unavailable: " + why + ".")
                                     .orElse("")
                             + inWords(live.components());
             case Live live when live.freeze().isPresent() ->
-                    "It does not answer. " + ServerExplanation.frozen(node.name()) + ".";
+                    "The server is not responding. " + ServerExplanation.frozen(node.name()) + ".";
             case Live _ when node.state().equals("out-of-reach") ->
-                    "It does not answer this node. " + ServerExplanation.outOfReach() + ".";
+                    "The server is not responding to this node. " + ServerExplanation.outOfReach() + ".";
             case Live _ ->
-                    "It does not answer this node. "
+                    "The server is not responding to this node. "
                             + disarming
-                                    .map(why -> "It is not fenced, because " + why.inWords() + ".")
+                                    .map(why -> "It has not been fenced because " + why.inWords() + ".")
                                     .orElse(
-                                            "If no other node hears it either, it is fenced and its VMs start elsewhere, unless it comes back.");
+                                            "If it stays unreachable from all nodes, it will be fenced and its VMs will fail over.");
             case Doubted _ ->
-                    "It does not answer, and its lease is waited out. If it is not heard before that is over, it is fenced and its VMs start elsewhere."
-                            + " If it is, they go on.";
+                    "The server is not responding. If it reconnects before its lease expires, its VMs keep running. Otherwise it will be fenced and its VMs will fail over.";
             case Fencing fencing ->
-                    "It is lost and its lease is not renewed any more. Its VMs start elsewhere as soon as it is proved that it runs nothing."
+                    "The server is down and its lease is no longer being renewed. Its VMs will fail over as soon as fencing is confirmed."
                             + fencing.agentFailure()
                                     .map(why -> " Its fence agent failed: " + why)
                                     .orElse("");
             case Fenced fenced ->
-                    "It is fenced: %s. It is admitted again as soon as its node is back."
+                    "The server is fenced: %s. It will rejoin automatically when it comes back online."
                             .formatted(proof(fenced));
         };
     }
 
     private static String proof(Fenced fenced) {
         return switch (fenced.proof().kind()) {
-            case LEASE -> "its lease ran out, so nothing runs there";
-            case AGENT -> "its fence agent switched it off";
-            case REBOOTED -> "it has rebooted, so nothing of before runs there";
-            case CLEANED -> "it has ended all that ran there";
-            case PERSON -> "a person confirmed that it is off";
+            case LEASE -> "its lease expired, so no VM is running on it";
+            case AGENT -> "its fence agent powered it off";
+            case REBOOTED -> "it rebooted, which stopped all its VMs";
+            case CLEANED -> "it terminated all its VMs";
+            case PERSON -> "an operator confirmed that it is powered off";
         };
     }
 }

@@ -44,11 +44,11 @@ final class OddBlanks {
     }
 
     static String told(int line, String odd) {
-        return "line %d has %s, as text from web pages does: %s. If it belongs there, put the text in quotes"
+        return "line %d contains %s, possibly pasted from a web page; %s. If it is intentional, quote the text"
                 .formatted(
                         line,
                         name(odd),
-                        BLANK.matcher(odd).matches() ? "type a blank there" : "take it out");
+                        BLANK.matcher(odd).matches() ? "replace it with a regular space" : "remove it");
     }
 
     /** The text with a name in place of each of them, so that it can be seen. */

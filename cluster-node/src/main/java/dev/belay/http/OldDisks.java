@@ -37,9 +37,9 @@ record OldDisks(boolean wanted, Optional<Epoch> of, Optional<VmName> from) {
         if (text.equals("new") && from.isPresent()) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
-                    "Expected disks=kept beside of=%s, but got disks=new. Nothing was changed."
+                    "Parameter of=%s requires disks=kept and cannot be combined with disks=new. Nothing was changed."
                             .formatted(from.get()),
-                    "Leave one of the two away.");
+                    "Remove one of the two parameters.");
         }
         return switch (text) {
             case "new" -> new OldDisks(false, Optional.empty(), Optional.empty());
@@ -47,9 +47,9 @@ record OldDisks(boolean wanted, Optional<Epoch> of, Optional<VmName> from) {
             default ->
                     throw new ProblemException(
                             Code.INVALID_PARAMETER,
-                            "Expected parameter 'disks' to be new, kept, or an earlier VM's newest epoch like e7, but got '%s'. Nothing was changed."
+                            "Parameter 'disks' must be new, kept, or the last epoch of a deleted VM (such as e7), not '%s'. Nothing was changed."
                                     .formatted(Query.shown(text)),
-                            "Write disks=kept to go on with the mirrored disks of the last VM of that name.");
+                            "Use disks=kept to reuse the mirrored disks of the previous VM with this name.");
         };
     }
 
@@ -95,9 +95,9 @@ record OldDisks(boolean wanted, Optional<Epoch> of, Optional<VmName> from) {
             case VmState.Present _ ->
                     throw new ProblemException(
                             Code.CONFLICT,
-                            "The VM '%s' exists and needs its disks. Nothing was changed."
+                            "VM '%s' still exists and needs its disks. Nothing was changed."
                                     .formatted(vm),
-                            "Stop and delete it first; its disks stay: belay vm delete " + vm);
+                            "Stop and delete it first (its disks are kept): belay vm delete " + vm);
         };
     }
 
@@ -128,7 +128,7 @@ record OldDisks(boolean wanted, Optional<Epoch> of, Optional<VmName> from) {
     }
 
     private static String left(VmSpec spec, Remains remains) {
-        return "An earlier VM '%1$s' left mirrored disks: %2$s, the newest on %3$s. They are kept, but not used. To return to them: belay vm show %1$s --json > <file>, belay vm delete %1$s --force, then belay vm create -f <file> --with-old-disks=%4$s. To list or remove them: belay vm disks."
+        return "A previous VM named '%1$s' left orphaned disks: %2$s (up to date on %3$s). They are kept, but this VM does not use them. To reuse them, run belay vm show %1$s --json > <file>, belay vm delete %1$s --force, then belay vm create -f <file> --with-old-disks=%4$s. To list or remove them: belay vm disks."
                 .formatted(
                         spec.name(),
                         remains.disks().stream()

@@ -23,7 +23,7 @@ final class OtherFiles {
 
     private OtherFiles() {}
 
-    /** Says in words that follow "but" what an object is; empty: it may be a VM's. */
+    /** Explains why an object is not a VM specification; empty if it may be one. */
     static Optional<String> told(JsonNode node) {
         var product =
                 PRODUCTS.entrySet().stream()
@@ -36,7 +36,7 @@ final class OtherFiles {
                                         .findFirst()
                                         .map(_ -> "Proxmox"));
         return product.map(name ->
-                        "it is a file of %s: a VM of Belay has fields like name, memoryMiB, disks and nics"
+                        "this looks like a file for %s; a Belay VM specification has fields like name, memoryMiB, disks and nics"
                                 .formatted(name))
                 .or(() -> wrapped(node));
     }
@@ -60,11 +60,11 @@ final class OtherFiles {
         }
         var name = Fields.shown(field);
         return Optional.of(
-                "the VM is one level too deep, below '%s:'. %s, and take out the blanks in front of the lines below it"
+                "the VM is nested one level too deep, under '%s:'. %s, and unindent the lines below it"
                         .formatted(
                                 name,
                                 inner.has("name")
-                                        ? "Take that out"
-                                        : "Write name: " + name + " in its place"));
+                                        ? "Remove that line"
+                                        : "Use name: " + name + " instead"));
     }
 }

@@ -53,20 +53,20 @@ final class OtherWords {
             Map.of(
                     "bridge",
                             words(
-                                    "create a bridge for each VLAN on the servers, and name that in 'bridge' = vlan, vlanid, vlantag, tag, trunks",
-                                    "set it in the guest, or by DHCP = mtu",
-                                    "write it in cloudInit, beside address = gateway, gw, dns"),
+                                    "create a bridge for each VLAN on the servers, and set 'bridge' to its name = vlan, vlanid, vlantag, tag, trunks",
+                                    "set it in the guest or through DHCP = mtu",
+                                    "set it in cloudInit, next to address = gateway, gw, dns"),
                     "firmware",
                             words(
-                                    "write firmware: uefi-secure = secureboot, enablesecureboot, preenrolledkeys",
-                                    "write firmware: bios, uefi or uefi-secure = bios, uefi, efi, ovmf, efidisk, generation, loader",
-                                    "write it inside cloudInit = sshkeys, userdata, networkconfig"),
+                                    "use firmware: uefi-secure = secureboot, enablesecureboot, preenrolledkeys",
+                                    "use firmware: bios, uefi or uefi-secure = bios, uefi, efi, ovmf, efidisk, generation, loader",
+                                    "move it into cloudInit = sshkeys, userdata, networkconfig"),
                     "sshKeys",
                             words(
-                                    "write sshKeys = sshauthorizedkeys, authorizedkeys, sshkey, sshpublickeys, publickeys, keys",
-                                    "write address and gateway, or networkConfig = ip, ipconfig, ipaddress, addresses, network, networkdata",
-                                    "write dns = nameserver, nameservers",
-                                    "write it inside userData, below #cloud-config = user, users, password, packages, runcmd, writefiles"));
+                                    "use sshKeys = sshauthorizedkeys, authorizedkeys, sshkey, sshpublickeys, publickeys, keys",
+                                    "use address and gateway, or networkConfig = ip, ipconfig, ipaddress, addresses, network, networkdata",
+                                    "use dns = nameserver, nameservers",
+                                    "move it into userData, below #cloud-config = user, users, password, packages, runcmd, writefiles"));
 
     private static final long KIB = 1024;
 
@@ -129,17 +129,17 @@ final class OtherWords {
         var value = object.path(theirs);
         var text = value.isValueNode() ? Fields.shown(value.asText()) : "";
         return switch (field) {
-            case String _ when text.isEmpty() -> "write " + field;
-            case "cpus" -> "write cpus: " + processors(object, text);
+            case String _ when text.isEmpty() -> "use " + field;
+            case "cpus" -> "use cpus: " + processors(object, text);
             case "memoryMiB", "sizeMiB" -> size(field, theirs, text);
             case "disks" ->
-                    isInstaller(text) ? installer(text) : "write " + disks(text).orElse(field);
+                    isInstaller(text) ? installer(text) : "use " + disks(text).orElse(field);
             case "cdroms" -> installer(text);
-            case "nics" -> "write " + nics(text).orElse(field);
-            case "placement" -> "write placement: {only: [%s]}".formatted(text);
-            case "level" -> "write " + field;
-            case "kind" -> "write " + (text.matches("(?i)raw|qcow2") ? "format: " + text : field);
-            default -> "write " + field + ": " + text;
+            case "nics" -> "use " + nics(text).orElse(field);
+            case "placement" -> "use placement: {only: [%s]}".formatted(text);
+            case "level" -> "use " + field;
+            case "kind" -> "use " + (text.matches("(?i)raw|qcow2") ? "format: " + text : field);
+            default -> "use " + field + ": " + text;
         };
     }
 
@@ -148,7 +148,7 @@ final class OtherWords {
     }
 
     private static String installer(String file) {
-        return "write cdroms: [{name: install, image: %s}]".formatted(file);
+        return "use cdroms: [{name: install, image: %s}]".formatted(file);
     }
 
     /** What to write in place of a text where a list or an object should be; may be empty. */
@@ -165,7 +165,7 @@ final class OtherWords {
                     case "placement" -> Optional.of("placement: {only: [%s]}".formatted(text));
                     default -> Optional.<String>empty();
                 };
-        return whole.map("; write "::concat).orElse("");
+        return whole.map("; use "::concat).orElse("");
     }
 
     private static Optional<String> disks(String text) {
@@ -202,14 +202,14 @@ final class OtherWords {
         var unit = plain(theirs).matches(".*gi?b") ? "G" : "";
         long bytes = field.equals("sizeMiB") ? SpecReader.MOST_DISK_MIB : BYTES;
         if (unit.isEmpty() && number >= bytes) {
-            return "write %s: %d, if %d are bytes".formatted(field, number / KIB / KIB, number);
+            return "use %s: %d if you meant %d bytes".formatted(field, number / KIB / KIB, number);
         }
         if (unit.isEmpty() && number >= KIBIBYTES && field.equals("memoryMiB")) {
-            return "write %s: %d, if %d are KiB".formatted(field, number / KIB, number);
+            return "use %s: %d if you meant %d KiB".formatted(field, number / KIB, number);
         }
         return Amounts.mebibytes(text + unit)
-                .map(size -> "write " + field + ": " + size.toBigInteger())
-                .orElse("write " + field);
+                .map(size -> "use " + field + ": " + size.toBigInteger())
+                .orElse("use " + field);
     }
 
     private static String plain(String word) {

@@ -80,7 +80,7 @@ final class OverviewResource {
                                         Code.SERVER_NOT_FOUND,
                                         "There is no server or witness named '%s' in the cluster."
                                                 .formatted(Fields.shown(name)),
-                                        "See those that there are: belay server list, or GET /api/v1/servers."));
+                                        "List nodes: belay server list, or GET /api/v1/servers."));
         return answer(seen, dies(node, seen).only(Caller.of(request)::mayAskFor));
     }
 

@@ -91,7 +91,7 @@ public final class OwnCertificate {
             Files.writeString(folder.resolve(FOR_OTHERS), pem(made));
             return new OwnCertificate(made);
         } catch (GeneralSecurityException e) {
-            throw new IOException("Expected to make a certificate in " + file, e);
+            throw new IOException("Cannot create a certificate in " + file, e);
         }
     }
 
@@ -206,7 +206,7 @@ public final class OwnCertificate {
         try {
             return ServerCertificate.context(store);
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("Java cannot show a certificate of its own making", e);
+            throw new IllegalStateException("Cannot set up TLS with the self-signed certificate", e);
         }
     }
 

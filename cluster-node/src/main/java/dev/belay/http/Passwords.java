@@ -100,8 +100,8 @@ final class Passwords {
     private static ProblemException busy() {
         return new ProblemException(
                 Code.TOO_MANY_REQUESTS,
-                "Too many people log in at this node now. Nothing was changed.",
-                "Try again in some seconds, or at another node.");
+                "This node is handling too many logins. Nothing was changed.",
+                "Try again in a few seconds, or use another node.");
     }
 
     private static byte[] hash(String password, byte[] salt) {

@@ -17,16 +17,16 @@ record Query(Map<String, List<String>> values) {
         for (var entry : values.entrySet()) {
             if (!List.of(allowed).contains(entry.getKey())) {
                 throw refusal(
-                        "There is no parameter '%s' here".formatted(shown(entry.getKey())),
+                        "Unknown parameter '%s'".formatted(shown(entry.getKey())),
                         allowed.length == 0
-                                ? "Leave it away; this path takes none."
-                                : "Allowed here: " + String.join(", ", allowed) + ".");
+                                ? "Remove it; this endpoint takes no parameters."
+                                : "Valid parameters: " + String.join(", ", allowed) + ".");
             }
             if (entry.getValue().size() > 1) {
                 throw refusal(
-                        "Parameter '%s' is given %d times"
+                        "Parameter '%s' appears %d times"
                                 .formatted(entry.getKey(), entry.getValue().size()),
-                        "Give it once.");
+                        "Specify it only once.");
             }
         }
         return new Query(values);
@@ -40,15 +40,15 @@ record Query(Map<String, List<String>> values) {
             case "false" -> false;
             case String other ->
                     throw refusal(
-                            "Expected parameter '%s' to be true or false, but got '%s'"
+                            "Parameter '%s' must be true or false, not '%s'"
                                     .formatted(name, shown(other)),
-                            "Write %s=true or %s=false.".formatted(name, name));
+                            "Use %s=true or %s=false.".formatted(name, name));
         };
     }
 
     /** Reads a parameter that has to be there. */
     <E extends Enum<E>> E choice(String name, Choice<E> choice) {
-        var example = "Write ?%s=%s, for example.".formatted(name, choice.example());
+        var example = "For example: ?%s=%s".formatted(name, choice.example());
         var given =
                 text(name)
                         .orElseThrow(() ->
@@ -59,7 +59,7 @@ record Query(Map<String, List<String>> values) {
         return choice.of(given)
                 .orElseThrow(() ->
                         refusal(
-                                "Expected parameter '%s' to be %s, but got '%s'"
+                                "Parameter '%s' must be %s, not '%s'"
                                         .formatted(name, choice.expected(), shown(given)),
                                 example));
     }
@@ -81,11 +81,11 @@ record Query(Map<String, List<String>> values) {
         }
         var range =
                 most == Long.MAX_VALUE
-                        ? "a whole number from " + least
+                        ? "a whole number of at least " + least
                         : "a whole number from %d to %d".formatted(least, most);
         throw refusal(
-                "Expected %s to be %s, but got '%s'".formatted(name, range, shown(value)),
-                "Give " + range + ".");
+                "Parameter '%s' must be %s, not '%s'".formatted(name, range, shown(value)),
+                "Specify " + range + ".");
     }
 
     Optional<String> text(String name) {

@@ -16,7 +16,7 @@ final class RequestBody {
     private static final List<String> YAML =
             List.of("application/yaml", "application/x-yaml", "text/yaml", "text/x-yaml");
 
-    private static final String A_SPEC = "one VM's specification";
+    private static final String A_SPEC = "a VM specification";
 
     private RequestBody() {}
 
@@ -71,7 +71,7 @@ final class RequestBody {
                         faults.stream()
                                 .map(fault -> fault.field() + ": " + fault.why())
                                 .collect(Collectors.joining("; ", "", ". Nothing was changed.")),
-                        "Correct these fields and send it again; GET /api/v1/openapi.yaml lists them all.",
+                        "Correct these fields and try again. For all fields, see GET /api/v1/openapi.yaml.",
                         Map.of("faults", faults)));
     }
 
@@ -85,7 +85,7 @@ final class RequestBody {
         }
         throw new ProblemException(
                 Code.UNSUPPORTED_MEDIA_TYPE,
-                "Expected Content-Type application/json or application/yaml, but got %s. Nothing was changed."
+                "Content-Type must be application/json or application/yaml (got %s). Nothing was changed."
                         .formatted(media.equals("none/none") ? "none" : media),
                 "With curl: -H 'Content-Type: application/yaml' --data-binary @spec.yaml");
     }
@@ -101,7 +101,7 @@ final class RequestBody {
     private static ProblemException malformed(String what, String why) {
         return new ProblemException(
                 Code.MALFORMED_BODY,
-                "Expected %s in the body, but %s. Nothing was changed.".formatted(what, why),
-                "GET /api/v1/openapi.yaml describes it.");
+                "Cannot parse the input as %s: %s. Nothing was changed.".formatted(what, why),
+                "For the expected format, see GET /api/v1/openapi.yaml.");
     }
 }

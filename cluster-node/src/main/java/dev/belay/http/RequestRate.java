@@ -41,8 +41,8 @@ final class RequestRate {
     Problem refusal() {
         return new Problem(
                 Problem.Code.TOO_MANY_REQUESTS,
-                "This node answers %d requests a second, and got more. Nothing was changed."
+                "This node's rate limit of %d requests per second was exceeded. Nothing was changed."
                         .formatted(limit.perSecond()),
-                "Wait a second, or ask another node. GET /api/v1/events/stream tells what happens without being asked again and again.");
+                "Wait a second, or use another node. To avoid polling, use GET /api/v1/events/stream.");
     }
 }

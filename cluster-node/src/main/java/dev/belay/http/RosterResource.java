@@ -99,9 +99,9 @@ final class RosterResource {
         var token = JoinToken.make();
         return carry(
                         Optional.of(Caller.of(request)),
-                        "invitation",
+                        "create join token",
                         new RosterInput.Invite(JoinToken.hash(token)),
-                        "Repeating is safe: a token that nobody uses ends within an hour")
+                        "Retrying is safe: an unused token expires within an hour")
                 .thenApply(_ ->
                         Answers.json(
                                 201,
@@ -124,9 +124,9 @@ final class RosterResource {
         var node = name(name);
         return carry(
                         Optional.of(Caller.of(request)),
-                        "removal of " + node,
+                        "remove node " + node,
                         new RosterInput.Remove(node, admin.staysFor(node)),
-                        "Repeating is safe: a node that is removed stays so")
+                        "Retrying is safe: removing a node twice has no further effect")
                 .thenApply(roster ->
                         Answers.json(
                                 200,
@@ -141,7 +141,7 @@ final class RosterResource {
             throw new ProblemException(
                     Code.SERVER_NOT_FOUND,
                     String.valueOf(e.getMessage()) + ".",
-                    "See: belay server list, or GET /api/v1/servers.");
+                    "List nodes: belay server list, or GET /api/v1/servers.");
         }
     }
 
@@ -184,7 +184,7 @@ final class RosterResource {
         var leaving = wish.insteadOf().flatMap(admin::staysFor);
         return carry(
                         Optional.empty(),
-                        "%s joins from %s".formatted(wish.name(), wish.address()),
+                        "join node %s from %s".formatted(wish.name(), wish.address()),
                         new RosterInput.Enter(
                                 wish.hash(),
                                 wish.name(),
@@ -192,7 +192,7 @@ final class RosterResource {
                                 wish.address(),
                                 wish.insteadOf(),
                                 leaving),
-                        "Repeating is safe: the same token and name get the same answer")
+                        "Retrying is safe: the same token and name give the same result")
                 .thenCompose(roster ->
                         admitted(told)
                                 .thenApply(after ->
@@ -216,21 +216,21 @@ final class RosterResource {
         }
         return carrier.carry(
                         new Carrier.Wish(
-                                "key of " + key.get().node(),
+                                "register key of " + key.get().node(),
                                 "/api/v1/cluster/encryption",
-                                "Repeating is safe: the same token and name get the same answer",
+                                "Retrying is safe: the same token and name give the same result",
                                 true),
                         admin.request(key.get(), Optional.empty()),
                         refused ->
                                 new Problem(
                                         Code.CONFLICT,
                                         Carrier.sentence(refused.message()),
-                                        "Then join again."))
+                                        "Fix the problem and join again."))
                 .thenApply(Optional::of);
     }
 
     private static RosterInput.Enter wish(Fields fields) {
-        var nameForm = "1 to 40 of a-z, 0-9 and '-', beginning with a letter";
+        var nameForm = "1 to 40 characters (a-z, 0-9 or '-'), starting with a letter";
         var name =
                 fields.required(
                         "name",
@@ -246,7 +246,7 @@ final class RosterResource {
                 fields.required(
                         "address",
                         fields.text("address", MOST_ADDRESS),
-                        "the machine's address on the cluster's network"),
+                        "the machine's address on the cluster network"),
                 insteadOf.map(ServerName::new),
                 Optional.empty());
     }

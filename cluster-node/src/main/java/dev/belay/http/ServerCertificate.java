@@ -37,7 +37,7 @@ public final class ServerCertificate {
         try {
             if (!belongs(secret, certified)) {
                 throw new IllegalArgumentException(
-                        "expected the key of the first certificate in %s, but %s holds another one"
+                        "the first certificate in %s does not match the key in %s"
                                 .formatted(certificate, key));
             }
             var store = KeyStore.getInstance("PKCS12");
@@ -46,7 +46,7 @@ public final class ServerCertificate {
             return context(store);
         } catch (GeneralSecurityException e) {
             throw new IllegalArgumentException(
-                    "expected a certificate and its key in %s and %s, but: %s"
+                    "cannot load the certificate %s with the key %s: %s"
                             .formatted(certificate, key, e.getMessage()),
                     e);
         }
@@ -89,7 +89,7 @@ public final class ServerCertificate {
             // The exception below tells it.
         }
         throw new IllegalArgumentException(
-                "expected a certificate in PEM form in %s, but there is none".formatted(file));
+                "no PEM certificate found in %s".formatted(file));
     }
 
     private static PrivateKey key(Path file, String algorithm) throws IOException {
@@ -103,7 +103,7 @@ public final class ServerCertificate {
                     : DERPrivateKeyLoader.load(pem);
         } catch (PEMLoadingException | GeneralSecurityException e) {
             throw new IllegalArgumentException(
-                    "expected the certificate's private key, in PEM form and without a password, in %s, but there is none (%s). If it is there, convert it: openssl pkcs8 -topk8 -nocrypt -in %1$s"
+                    "no unencrypted PEM private key for the certificate found in %s (%s). If the key is encrypted or in another format, convert it: openssl pkcs8 -topk8 -nocrypt -in %1$s"
                             .formatted(file, e.getMessage()),
                     e);
         }

@@ -68,14 +68,14 @@ record ServerFit(Admin admin) {
         throw new ProblemException(
                 new Problem(
                         Code.NO_SERVER_FITS,
-                        "Expected at least one server that can run '%s', but of those %s none can. %s Nothing was changed."
+                        "VM '%s' cannot run on any %s. %s Nothing was changed."
                                 .formatted(
                                         spec.name(),
                                         spec.placement().only().isEmpty()
-                                                ? "that answer"
-                                                : "in placement.only that answer",
+                                                ? "reachable server"
+                                                : "reachable server in placement.only",
                                         told),
-                        "Change the specification, or provide what is missing on a server.",
+                        "Change the specification, or fix these problems on at least one server.",
                         Map.of("servers", servers)));
     }
 
@@ -123,7 +123,7 @@ record ServerFit(Admin admin) {
     private static Optional<String> tooSmall(VmSpec spec, ServerView server) {
         return server.memoryMiB() < spec.memoryMiB()
                 ? Optional.of(
-                        "it has %d MiB for VMs in all, and %d are needed"
+                        "only %d MiB of total memory for VMs, but %d MiB is required"
                                 .formatted(server.memoryMiB(), spec.memoryMiB()))
                 : Optional.empty();
     }

@@ -58,7 +58,7 @@ final class ServerResource {
                 Caller.of(request),
                 server(name),
                 new ServerInput.EndQuarantine(),
-                "Repeating is safe: releasing a server that is not quarantined changes nothing");
+                "Retrying is safe: releasing a server that is not quarantined has no effect");
     }
 
     CompletionStage<HttpResponse> maintain(String name, HttpRequest request) {
@@ -67,7 +67,7 @@ final class ServerResource {
                 Caller.of(request),
                 server(name),
                 new ServerInput.BeginMaintenance(restart),
-                "Repeating is safe: a server that is in maintenance stays in it");
+                "Retrying is safe: a server in maintenance mode stays in maintenance mode");
     }
 
     CompletionStage<HttpResponse> activate(String name, HttpRequest request) {
@@ -76,7 +76,7 @@ final class ServerResource {
                 Caller.of(request),
                 server(name),
                 new ServerInput.EndMaintenance(),
-                "Repeating is safe: activating a server that is active changes nothing");
+                "Retrying is safe: activating an active server has no effect");
     }
 
     CompletionStage<HttpResponse> confirmOff(String name, HttpRequest request) {
@@ -86,7 +86,7 @@ final class ServerResource {
                 (HttpEntity.Strict) request.entity(),
                 "the field confirm",
                 fields -> {
-                    var form = "the name of the server that is off, '" + name + "'";
+                    var form = "the name of the powered-off server, '" + name + "'";
                     return fields.required(
                             "confirm", fields.text("confirm", MOST_NAME, form, name::equals), form);
                 });
@@ -94,7 +94,7 @@ final class ServerResource {
                 Caller.of(request),
                 server,
                 new ServerInput.ConfirmOff(incarnation(server), server.reachable()),
-                "Repeating is safe as long as the server is off");
+                "Retrying is safe as long as the server is powered off");
     }
 
     CompletionStage<HttpResponse> drill(String name, HttpRequest request) {
@@ -102,9 +102,9 @@ final class ServerResource {
         var server = server(name).name();
         var wish =
                 new Carrier.Wish(
-                        "Drill of server " + server,
+                        "Drill for server " + server,
                         "/api/v1/servers/%s/drill".formatted(server),
-                        "Repeating is safe: a cluster has one drill at a time",
+                        "Retrying is safe: only one drill runs at a time",
                         true);
         return carrier.carry(
                         wish,
@@ -113,7 +113,7 @@ final class ServerResource {
                                 new Problem(
                                         Code.CONFLICT,
                                         Carrier.sentence(refused.message()),
-                                        "Nothing was done. See what would follow: belay what-if %s, or GET /api/v1/servers/%s/what-if."
+                                        "The drill was not started. See the predicted outcome: belay what-if %s, or GET /api/v1/servers/%s/what-if."
                                                 .formatted(server, server)))
                 .thenApply(drill -> Answers.json(202, DrillView.of(drill)));
     }
@@ -137,7 +137,7 @@ final class ServerResource {
                 node,
                 "Readmission",
                 admin.readmit(node.name()),
-                "Repeating is safe as long as it has not been started again");
+                "Retrying is safe as long as the node has not been restarted");
     }
 
     private CompletionStage<HttpResponse> carry(
@@ -153,7 +153,7 @@ final class ServerResource {
             NodeInfo node, String what, CompletionStage<Outcome<NodeInfo>> asked, String repeat) {
         var wish =
                 new Carrier.Wish(
-                        "%s of server %s".formatted(what, node.name()),
+                        "%s for server %s".formatted(what, node.name()),
                         "/api/v1/servers/" + node.name(),
                         repeat,
                         true);
@@ -169,7 +169,7 @@ final class ServerResource {
                     case UNSUPPORTED -> Code.UNSUPPORTED;
                 },
                 Carrier.sentence(refused.message()),
-                "See where it stands and why: belay server list, belay server show, or GET /api/v1/servers, field 'explanation'.");
+                "Check the server's status: belay server list, belay server show, or the 'explanation' field of GET /api/v1/servers.");
     }
 
     private static Incarnation incarnation(NodeInfo server) {
@@ -203,8 +203,8 @@ final class ServerResource {
         if (!node.role().equals("server")) {
             throw new ProblemException(
                     Code.SERVER_NOT_FOUND,
-                    "Node '%s' is a witness: it runs no VMs.".formatted(name),
-                    "Name a server; see belay server list, or GET /api/v1/servers.");
+                    "Node '%s' is a witness and does not run VMs.".formatted(name),
+                    "Specify a server. List servers: belay server list, or GET /api/v1/servers.");
         }
         return node;
     }
@@ -217,7 +217,7 @@ final class ServerResource {
                                 Code.SERVER_NOT_FOUND,
                                 "There is no server or witness named '%s' in the cluster."
                                         .formatted(Fields.shown(name)),
-                                "The nodes are: "
+                                "Cluster nodes: "
                                         + String.join(
                                                 ", ", nodes().map(n -> n.name().value()).toList())
                                         + "."));

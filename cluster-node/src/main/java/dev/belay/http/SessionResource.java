@@ -137,12 +137,12 @@ final class SessionResource {
         var invitation = fields.text("invitation", LONGEST_INVITATION);
         var name = fields.text("name", MOST);
         if (!fields.has("invitation")) {
-            fields.required("name", name, "that of your account");
+            fields.required("name", name, "your user name");
         }
         if (invitation.isPresent()
                 && password.filter(it -> it.length() < Passwords.SHORTEST).isPresent()) {
             fields.fault(
-                    "password", "expected at least %d characters".formatted(Passwords.SHORTEST));
+                    "password", "must be at least %d characters long".formatted(Passwords.SHORTEST));
         }
         return new Attempt(
                 name,
@@ -158,8 +158,8 @@ final class SessionResource {
         if (user.isEmpty()) {
             throw new ProblemException(
                     Code.UNAUTHORIZED,
-                    "This login word was used, is more than a day old, or is not one of this cluster. Nothing was changed.",
-                    "If you have chosen a password, log in with that. Otherwise ask an admin for another word: belay user add.");
+                    "This invitation code has already been used, is more than a day old, or is not valid for this cluster. Nothing was changed.",
+                    "If you have already set a password, log in with it. Otherwise, ask an admin for a new code: belay user add.");
         }
         return Passwords.hashed(attempt.password())
                 .thenCompose(password ->
@@ -179,7 +179,7 @@ final class SessionResource {
                 .ifPresent(wait -> {
                     throw new ProblemException(
                             Code.TOO_MANY_REQUESTS,
-                            "Several wrong passwords came from this address. Nothing was changed.",
+                            "Too many failed logins from this address. Nothing was changed.",
                             "Try again in %d s.".formatted(wait.toSeconds() + 1));
                 });
         var user = admin.accounts().user(name);
@@ -190,8 +190,8 @@ final class SessionResource {
                         guesses.wrong(name, user.isPresent(), address);
                         throw new ProblemException(
                                 Code.UNAUTHORIZED,
-                                "Expected a name and its password, but one of them is wrong. Nothing was changed.",
-                                "Try again. If you have no password yet, choose \"This is my first time\" in the console. An admin sees the names with: belay user list.");
+                                "Incorrect user name or password. Nothing was changed.",
+                                "Try again. If you have not set a password yet, log in with your invitation code. An admin can look up user names: belay user list.");
                     }
                     guesses.right(name, address);
                     return carry(name, address, logIn(name, kept.orElseThrow(), attempt, word));
@@ -218,7 +218,7 @@ final class SessionResource {
                 new Carrier.Wish(
                         "login",
                         "/api/v1/session",
-                        "Repeating is safe: log in with your name and password",
+                        "Retrying is safe: log in with your user name and password",
                         true),
                 admin.request(wish, new Asked(Instant.now(), name, address, "", what)),
                 SessionResource::refused);

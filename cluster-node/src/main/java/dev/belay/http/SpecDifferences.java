@@ -18,12 +18,12 @@ final class SpecDifferences {
      */
     record Difference(String field, JsonNode is, JsonNode wished) {
         String told() {
-            return "%s is %s, the specification says %s".formatted(field, text(is), text(wished));
+            return "%s is %s (requested: %s)".formatted(field, text(is), text(wished));
         }
 
         private static String text(JsonNode value) {
             return value.isNull()
-                    ? "not there"
+                    ? "not set"
                     : Fields.shown(value.isValueNode() ? value.asText() : value.toString(), 200);
         }
     }

@@ -39,14 +39,14 @@ final class SpecLimits {
         }
         refuse(
                 without(files(wish), now.map(SpecLimits::files).orElse(Set.of())),
-                "Only an operator of all VMs gives a VM files of its servers, or uses them in another way, as these may be anybody's");
+                "Files on the servers may belong to other users, so you need the operator role for all VMs to attach or change");
         refuse(
                 without(
                         bridges(wish),
                         theirs.stream()
                                 .flatMap(vm -> bridges(vm).stream())
                                 .collect(Collectors.toSet())),
-                "Only an operator of all VMs puts a VM on a bridge on which none of yours is");
+                "You need the operator role for all VMs to connect to a bridge that none of your VMs uses");
     }
 
     private static void refuse(Set<HostResource> more, String why) {

@@ -39,7 +39,7 @@ public final class SpecParser {
         }
     }
 
-    /** The text is no object at all; {@code why} follows the word "but". */
+    /** The text is no object at all; {@code why} is a lowercase clause. */
     public record Malformed(String why) implements Result, Read {}
 
     /** What a text is before it is understood. */
@@ -91,11 +91,11 @@ public final class SpecParser {
 
     private static Result several(List<JsonNode> nodes) {
         if (nodes.isEmpty()) {
-            return new Malformed("it is a list without VMs");
+            return new Malformed("the list contains no VMs");
         }
         if (nodes.size() > MOST_VMS) {
             return new Malformed(
-                    "it has %d VMs, and %d can be created at once"
+                    "found %d VMs, but at most %d can be created per request"
                             .formatted(nodes.size(), MOST_VMS));
         }
         var specs = new ArrayList<VmSpec>();
@@ -103,7 +103,7 @@ public final class SpecParser {
         var names = new HashSet<String>();
         for (int i = 0; i < nodes.size(); i++) {
             if (object(nodes.get(i), EXPECTED) instanceof Malformed(var why)) {
-                return new Malformed("of a list, number %d is wrong: %s".formatted(i + 1, why));
+                return new Malformed("list entry %d is invalid: %s".formatted(i + 1, why));
             }
             var name = Fields.shown(nodes.get(i).path("name").asText("#" + (i + 1)));
             switch (SpecReader.read(nodes.get(i))) {
@@ -112,13 +112,13 @@ public final class SpecParser {
                         found.forEach(fault ->
                                 faults.add(new Fault(name + "." + fault.field(), fault.why())));
                 case Several _, Malformed _ ->
-                        throw new IllegalStateException("Expected one VM, but got something else");
+                        throw new IllegalStateException("Unexpected parse result for a single VM");
             }
             if (!names.add(name)) {
                 faults.add(
                         new Fault(
                                 name + ".name",
-                                "expected it to be unique, but two of these VMs have it"));
+                                "must be unique, but two VMs in this request have this name"));
             }
         }
         return faults.isEmpty() ? new Several(specs) : new Invalid(faults);
@@ -129,7 +129,7 @@ public final class SpecParser {
             var documents = Documents.read(text, syntax);
             return documents.size() == 1
                     ? object(documents.getFirst(), expected)
-                    : new Malformed("there are %d documents in it".formatted(documents.size()));
+                    : new Malformed("found %d documents instead of one".formatted(documents.size()));
         } catch (Unreadable e) {
             return new Malformed(e.why());
         }
@@ -137,7 +137,7 @@ public final class SpecParser {
 
     private static Read object(JsonNode node, String expected) {
         if (!node.isObject()) {
-            return new Malformed("it is %s, not an object with %s".formatted(kind(node), expected));
+            return new Malformed("found %s instead of an object with %s".formatted(kind(node), expected));
         }
         return OtherFiles.told(node).<Read>map(Malformed::new).orElseGet(() -> new Tree(node));
     }

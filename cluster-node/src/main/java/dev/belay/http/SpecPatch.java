@@ -55,7 +55,7 @@ record SpecPatch(
     }
 
     private static Size size(Fields disk) {
-        var name = disk.required("name", disk.text("name", 200), "a disk's name");
+        var name = disk.required("name", disk.text("name", 200), "a disk name");
         int size = disk.mebibytes("sizeMiB", 1, SpecReader.MOST_DISK_MIB, Optional.empty());
         disk.refuseOthers();
         return new Size(name, size);
@@ -70,7 +70,7 @@ record SpecPatch(
                     Problem.Code.INVALID_BODY,
                     List.of(
                             new SpecParser.Fault(
-                                    "secureBoot2023", "only with firmware: uefi-secure")));
+                                    "secureBoot2023", "requires firmware: uefi-secure")));
         }
         return spec.withSecureBoot2023(secureBoot2023.orElse(spec.secureBoot2023()))
                 .withCpus(cpus.orElse(spec.cpus()))
@@ -83,7 +83,7 @@ record SpecPatch(
         var known = spec.disks().stream().filter(one -> one.name().equals(disk)).findFirst();
         if (known.isEmpty()) {
             throw refusal(
-                    "VM '%s' has no disk '%s'; it has: %s"
+                    "VM '%s' has no disk '%s' (available: %s)"
                             .formatted(
                                     spec.name(),
                                     Fields.shown(disk),
@@ -93,11 +93,11 @@ record SpecPatch(
         }
         if (known.get().isFlash()) {
             throw refusal(
-                    "the disk '%s' is UEFI's flash memory, whose size is fixed".formatted(disk));
+                    "disk '%s' is the UEFI flash memory and cannot be resized".formatted(disk));
         }
         if (!known.get().kind().isMade()) {
             throw refusal(
-                    "the disk '%s' is a file of yours; while the VM is stopped, enlarge it with: qemu-img resize -f %s %s <size>"
+                    "disk '%s' is not managed by Belay; stop the VM and resize the file with: qemu-img resize -f %s %s <size>"
                             .formatted(
                                     disk,
                                     known.get().format(),

@@ -98,7 +98,7 @@ final class SpecReader {
         if (disks.isEmpty() && !vm.has("kernel") && !vm.faulty("kernel") && !vm.faulty("disks")) {
             vm.fault(
                     "disks",
-                    "expected at least one, because there is no kernel: a VM boots from its first disk, or from kernel and initrd");
+                    "at least one disk is required, because a VM boots from its first disk unless kernel and initrd are set");
         }
         var nics = vm.list("nics", MOST_NICS, element -> nic(element, name));
         unique("nics", nics.stream().map(NicSpec::mac).toList());
@@ -113,7 +113,7 @@ final class SpecReader {
         var firmware = vm.choice("firmware", Choice.FIRMWARE).orElse(Firmware.BIOS);
         boolean secureBoot2023 = vm.flag("secureBoot2023", false);
         if (secureBoot2023 && firmware != Firmware.UEFI_SECURE) {
-            vm.fault("secureBoot2023", "only with firmware: uefi-secure");
+            vm.fault("secureBoot2023", "requires firmware: uefi-secure");
         }
         var firstStart = FirstStart.read(vm);
         vm.refuseOthers(wasShown ? SHOWN : Set.of());
@@ -143,7 +143,7 @@ final class SpecReader {
         if (sata + cdroms.size() > MOST_SATA) {
             vm.fault(
                     "cdroms",
-                    "expected %d SATA disks and CD drives together at most, but got %d"
+                    "at most %d SATA disks and CD drives are allowed in total, but got %d"
                             .formatted(MOST_SATA, sata + cdroms.size()));
         }
     }
@@ -180,7 +180,7 @@ final class SpecReader {
                 vm.required(
                         "name",
                         vm.text("name", 200),
-                        "1 to 40 characters a-z, 0-9 or '-' that start with a letter");
+                        "1 to 40 characters (a-z, 0-9 or '-'), starting with a letter");
         return legal(vm, "name", text, VmName::new, NameProposal.of(text, "vm"))
                 .orElse(new VmName("unnamed"));
     }
@@ -210,7 +210,7 @@ final class SpecReader {
                     }
                     fields.fault(
                             element.field(),
-                            "expected a server's name, but got " + SpecParser.kind(element.node()));
+                            "expected a server name, but got " + SpecParser.kind(element.node()));
                     return Optional.empty();
                 });
     }
@@ -225,12 +225,12 @@ final class SpecReader {
                         : vm.text("commandLine", 2000);
         if (!vm.has("kernel")) {
             if (vm.has("initrd") || vm.has("commandLine")) {
-                vm.fault("kernel", "missing; initrd and commandLine mean nothing without it");
+                vm.fault("kernel", "missing; required when initrd or commandLine is set");
             }
             return Optional.empty();
         }
         if (!vm.has("initrd")) {
-            vm.fault("initrd", "missing; a kernel needs one, as " + PATH_FORM);
+            vm.fault("initrd", "missing; required when kernel is set. Specify " + PATH_FORM);
         }
         return kernel.flatMap(k -> initrd.map(i -> new KernelBoot(k, i, commandLine.orElse(""))));
     }
@@ -243,7 +243,7 @@ final class SpecReader {
      * @param what it is, for the proposal of another name
      */
     private static String deviceName(Fields device, String what) {
-        var form = "1 to 31 letters, digits or '-' that start with a letter";
+        var form = "1 to 31 letters, digits or '-', starting with a letter";
         var name = device.required("name", device.text("name", 200), form);
         if (!name.isEmpty() && !DISK_NAME.matcher(name).matches()) {
             device.fault(
@@ -265,13 +265,13 @@ final class SpecReader {
         var path = file(disk, "path", wasShown || kind.isMade());
         var image = image(disk, "image");
         if (disk.has("path") && disk.has("image")) {
-            disk.fault("image", "expected either path or image, but both are there");
+            disk.fault("image", "specify either path or image, not both");
         }
         boolean file = disk.has("path") || disk.has("image");
         if (kind == DiskKind.MIRRORED && disk.has("path") && !wasShown) {
             disk.fault(
                     "path",
-                    "not for a mirrored disk: Belay keeps its bytes in each server's data folder; give image, what it begins as, or sizeMiB");
+                    "not allowed for a mirrored disk, which Belay stores in each server's data directory; specify image (the initial contents) or sizeMiB");
         }
         if (!file && given.isPresent() && !kind.isMade()) {
             disk.fault("path", "missing; a %s disk needs %s".formatted(word(kind), PATH_FORM));
@@ -284,7 +284,7 @@ final class SpecReader {
         if (readOnly && kind.isMade()) {
             disk.fault(
                     "readOnly",
-                    "only for a shared or local disk: %s %s one is the VM's own, and its image is never written to"
+                    "allowed only for a shared or local disk; %s %s disk is private to the VM, and its image is never modified"
                             .formatted(article(kind), word(kind)));
         }
         disk.refuseOthers();
@@ -296,13 +296,13 @@ final class SpecReader {
         if (kind.isMade() && !file && size == 0 && !disk.faulty("sizeMiB")) {
             disk.fault(
                     "sizeMiB",
-                    "missing; %s %s disk without image needs its size, 1 to %d"
+                    "missing; %s %s disk without an image needs a size from 1 to %d"
                             .formatted(article(kind), word(kind), MOST_DISK_MIB));
         }
         if (size > 0 && file && !kind.isMade()) {
             disk.fault(
                     "sizeMiB",
-                    "allowed only for an ephemeral or mirrored disk; this one is as large as its file, which qemu-img resize enlarges");
+                    "allowed only for an ephemeral or mirrored disk; to enlarge this disk, run qemu-img resize on its file");
         }
         return size;
     }
@@ -321,7 +321,7 @@ final class SpecReader {
                             if (!ok) {
                                 disk.fault(
                                         "format",
-                                        "expected %s, but got '%s'; of others make a copy: qemu-img convert -O qcow2 <file> <new file>"
+                                        "must be %s, not '%s'; convert other formats with: qemu-img convert -O qcow2 <file> <new file>"
                                                 .formatted(form, Fields.shown(text)));
                             }
                             return ok;
@@ -369,7 +369,7 @@ final class SpecReader {
             if (!keys.get(i).isEmpty() && !seen.add(keys.get(i))) {
                 vm.fault(
                         "%s[%d].%s".formatted(field, i, field.equals("nics") ? "mac" : "name"),
-                        "expected it to be unique in the VM, but '%s' is there twice"
+                        "must be unique within the VM, but '%s' appears twice"
                                 .formatted(keys.get(i)));
             }
         }
@@ -403,13 +403,13 @@ final class SpecReader {
     private static String remedy(String text) {
         var local = text.replaceFirst("^file:(//(localhost)?)?(?=/[^/])", "");
         if (!local.equals(text)) {
-            return "; write " + Fields.shown(local);
+            return "; use " + Fields.shown(local);
         }
         if (text.matches("(https?|ftps?)://.*")) {
-            return "; download it to each server first: curl -fLo /srv/images/<name> <address>";
+            return "; download it to each server first: curl -fLo /srv/images/<name> <url>";
         }
         return text.matches("[a-z0-9+]+:.*")
-                ? "; Belay reads files only: mount what has it on each server, or copy it there"
+                ? "; only file paths are supported, so mount the storage on each server or copy the file there"
                 : "";
     }
 

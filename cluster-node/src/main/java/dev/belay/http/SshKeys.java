@@ -57,10 +57,10 @@ final class SshKeys {
         }
         fields.fault(
                 element.field(),
-                "expected the line of a .pub file, like 'ssh-ed25519 AAAA… you@host'"
+                "expected a public key from a .pub file, like 'ssh-ed25519 AAAA… you@host'"
                         + (text.contains("PRIVATE KEY") || text.startsWith("PuTTY-User-Key")
-                                ? ", but this is a private key. Get the public one with ssh-keygen -y -f <file>, or puttygen -L <file>"
-                                : ": its content, not its name, and without line breaks. Convert other formats with ssh-keygen -i -f <file>"));
+                                ? ", but this is a private key. Extract the public key with ssh-keygen -y -f <file>, or puttygen -L <file>"
+                                : ". Paste the file's content, not its name, on a single line. Convert other formats with ssh-keygen -i -f <file>"));
         return Optional.empty();
     }
 
@@ -93,10 +93,10 @@ final class SshKeys {
                     }
                     if (parts.size() != PARTS.get(type) || !parts.getFirst().equals(type)) {
                         return Optional.of(
-                                "the key is truncated or damaged, so nobody can log in with it. Copy the whole line of the .pub file again");
+                                "the key is truncated or damaged and will not work. Copy the whole line from the .pub file again");
                     }
                     return Optional.of(
-                                    "several keys are on one line, and only the first counts. Make each a list entry")
+                                    "several keys are on one line, and only the first is used. Put each key in a separate list entry")
                             .filter(_ ->
                                     KEY.matcher(line.substring(key.end()))
                                             .results()

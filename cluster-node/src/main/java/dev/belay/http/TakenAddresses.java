@@ -17,7 +17,7 @@ final class TakenAddresses {
                                         nics(other)
                                                 .flatMap(nic -> shared(own, nic))
                                                 .map(what ->
-                                                        "Clients may reach the wrong VM: %s has %s, too. Give this one its own."
+                                                        "Clients may reach the wrong VM: %s also uses %s. Assign a unique address."
                                                                 .formatted(
                                                                         caller.shown(other.name()),
                                                                         what))))

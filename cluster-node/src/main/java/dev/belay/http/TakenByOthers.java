@@ -63,7 +63,7 @@ final class TakenByOthers {
                     faults.add(
                             new Fault(
                                     "nics[%d].mac".formatted(k),
-                                    "%s has %s on %s already: neither would be reached well. Give this one its own, or none, and Belay makes one"
+                                    "%s already uses %s on %s, and a duplicate would disrupt both VMs' traffic. Choose another MAC address, or omit it to generate one"
                                             .formatted(
                                                     caller.shown(other.spec().name()),
                                                     own.mac(),
@@ -91,7 +91,7 @@ final class TakenByOthers {
                 .map(vm -> Other.of(vm.vm()))
                 .filter(other -> usesDiskOf(Other.of(spec), other))
                 .map(other ->
-                        "It uses a disk of the VM '%s', which is stopped and cannot start meanwhile"
+                        "This VM uses a disk of the stopped VM '%s', which cannot start while the disk is in use"
                                 .formatted(other.spec().name()))
                 .toList();
     }
@@ -127,7 +127,7 @@ final class TakenByOthers {
         var name = other.spec().name();
         if (own.writesToPath() && disk.writesToPath()) {
             return Optional.of(
-                    "the VM '%s' has this disk already, and two that write to one destroy it. Name another file"
+                    "VM '%s' already uses this disk, and two writers would corrupt it. Use another file"
                             .formatted(name));
         }
         // A mirrored disk is a copy of its image once it is made.
@@ -136,9 +136,9 @@ final class TakenByOthers {
         }
         return Optional.of(
                 own.writesToPath()
-                        ? "the VM '%s' reads this file, and would get damaged data while this one writes to it. Name another file, or a copy"
+                        ? "VM '%s' reads this file and would see corrupt data if this VM wrote to it. Use another file or a copy"
                                 .formatted(name)
-                        : "the VM '%s' writes to this file, so this one would get damaged data. Name another file, or a copy"
+                        : "VM '%s' writes to this file, so this VM would see corrupt data. Use another file or a copy"
                                 .formatted(name));
     }
 

@@ -35,15 +35,15 @@ public final class Token {
      */
     public static Token read(Path file) throws IOException {
         if (!Files.exists(file)) {
-            throw wrong(file, "there is no such file");
+            throw wrong(file, "the file does not exist");
         }
         var secret = new String(Files.readAllBytes(file), StandardCharsets.ISO_8859_1).strip();
         if (!FORM.matcher(secret).matches()) {
-            throw wrong(file, secret.isEmpty() ? "it is empty" : "it holds something else");
+            throw wrong(file, secret.isEmpty() ? "the file is empty" : "its content is invalid");
         }
         if (Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ)) {
             LOG.warn(
-                    "every user of this machine can read the token in {}: chmod o-r {}",
+                    "token file {} is world-readable; run: chmod o-r {}",
                     file,
                     file);
         }
@@ -52,7 +52,7 @@ public final class Token {
 
     private static IllegalArgumentException wrong(Path file, String what) {
         return new IllegalArgumentException(
-                "expected one word of at least 16 letters and digits in %s, but %s. All machines of a cluster have the same: copy it from another one. On the first machine the package's service makes it when it starts, or you do: (umask 077; openssl rand -hex 32 > %1$s)"
+                "%s must contain a single token of at least 16 letters and digits, but %s. All nodes share the same token, so copy it from another node. On the first node, the packaged service generates it at startup, or you can run: (umask 077; openssl rand -hex 32 > %1$s)"
                         .formatted(file, what));
     }
 
@@ -74,7 +74,7 @@ public final class Token {
             mac.init(new SecretKeySpec(secret, MAC));
             return HexFormat.of().formatHex(mac.doFinal(SESSION));
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("Expected every JDK to have " + MAC, e);
+            throw new IllegalStateException("This JDK does not support " + MAC, e);
         }
     }
 

@@ -46,7 +46,7 @@ final class UserData {
         }
         fields.fault(
                 "userData",
-                "expected it to begin with #cloud-config or #!, or cloud-init ignores it");
+                "must begin with #cloud-config or #!, otherwise cloud-init ignores it");
         return Optional.empty();
     }
 
@@ -64,7 +64,7 @@ final class UserData {
         if (first.matches("#cloud-config\\s+[^\\s#].*")
                 || (first.startsWith("#!") && text.strip().lines().count() == 1)) {
             return Optional.of(
-                    "its content is on the header's line, so cloud-init ignores it. Write 'userData: |' instead of '>'");
+                    "the content is on the header line, so cloud-init ignores it. Use 'userData: |' instead of '>'");
         }
         if (first.startsWith("#!")) {
             return Optional.of(
@@ -110,15 +110,15 @@ final class UserData {
                 case MappingNode mapping -> check.apply(keys(mapping));
                 default ->
                         Optional.of(
-                                "cloud-init ignores it. Write lines like 'key: value', with a space after the colon");
+                                "cloud-init ignores it. Use 'key: value' lines, with a space after the colon");
             };
         } catch (YAMLException e) {
             var where =
                     e instanceof MarkedYAMLException marked && marked.getProblemMark() != null
-                            ? " in its line " + (marked.getProblemMark().getLine() + 1)
+                            ? " on line " + (marked.getProblemMark().getLine() + 1)
                             : "";
             return Optional.of(
-                    "it is not valid YAML, so cloud-init ignores it. Check indentation and quotes"
+                    "invalid YAML, so cloud-init ignores it. Check its indentation and quotes"
                             + where);
         }
     }

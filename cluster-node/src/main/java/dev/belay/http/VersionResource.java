@@ -33,9 +33,9 @@ final class VersionResource {
         Query.of(request);
         return carrier.carry(
                         new Carrier.Wish(
-                                "end of the update",
+                                "finish update",
                                 "/api/v1/cluster/version",
-                                "Repeating is safe: a version that the cluster has stays",
+                                "Retrying is safe: finishing an update twice has no further effect",
                                 true),
                         admin.finishUpdate(),
                         VersionResource::refused)
@@ -47,6 +47,6 @@ final class VersionResource {
         return new Problem(
                 Code.CONFLICT,
                 Carrier.sentence(refused.message()),
-                "Update and start these nodes first. GET /api/v1/cluster/version shows all.");
+                "Update and start these nodes first. GET /api/v1/cluster/version lists each node's version.");
     }
 }

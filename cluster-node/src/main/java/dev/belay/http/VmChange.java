@@ -60,9 +60,9 @@ record VmChange(Admin admin, VmCreation creation) {
         if (specs.all().size() != 1) {
             throw new ProblemException(
                     Code.MALFORMED_BODY,
-                    "Expected one VM's specification, but got %d. Nothing was changed."
+                    "Only one VM can be changed at a time, but the request contains %d. Nothing was changed."
                             .formatted(specs.all().size()),
-                    "Change one VM after the other, each from a file of its own.");
+                    "Use a separate file for each VM.");
         }
         return new Wish(specs.all().getFirst(), RequestBody.names(body, "level"));
     }
@@ -75,7 +75,7 @@ record VmChange(Admin admin, VmCreation creation) {
                     List.of(
                             new SpecParser.Fault(
                                     "name",
-                                    "expected '%s', as in the path, but got '%s'; a VM keeps its name"
+                                    "must match '%s' in the request path, but got '%s'; VMs cannot be renamed"
                                             .formatted(vm, wish.spec().name()))));
         }
         return wish;
@@ -128,9 +128,9 @@ record VmChange(Admin admin, VmCreation creation) {
         if (!missing.isEmpty()) {
             throw new ProblemException(
                     Code.NO_SERVER_FITS,
-                    "Server %s runs the VM, and cannot do that. %s Nothing was changed."
+                    "Cannot insert the ISO on server %s, where the VM is running. %s Nothing was changed."
                             .formatted(server, String.join(" ", missing)),
-                    "Copy the medium to the same path on each server, or make it an image of the cluster: belay image add <file>");
+                    "Copy the ISO to the same path on each server, or add it as a cluster image: belay image add <file>");
         }
     }
 

@@ -93,9 +93,9 @@ record VmCreation(
         if (specs.several() && disks.from().isPresent()) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
-                    "Expected one VM to go on with the disks of '%s', but got %d. Nothing was changed."
+                    "Only one VM can reuse the disks of '%s', but the request lists %d. Nothing was changed."
                             .formatted(disks.from().get(), specs.all().size()),
-                    "Create that VM alone.");
+                    "Create that VM in a separate request.");
         }
         return plans.thenCompose(all ->
                 specs.several()
@@ -127,9 +127,9 @@ record VmCreation(
                 > most) {
             throw new ProblemException(
                     Code.TOO_MANY_VMS,
-                    "A cluster has %d VMs at most, also stopped ones, and there are %d.%s"
+                    "The cluster is limited to %d VMs, including stopped ones, and already has %d.%s"
                             .formatted(most, names.size(), VmResource.UNCHANGED),
-                    "Delete some that nobody needs (belay vm delete), or set up another cluster.");
+                    "Delete unused VMs (belay vm delete), or set up another cluster.");
         }
     }
 
@@ -450,17 +450,17 @@ record VmCreation(
      */
     private static String whatIsLeft(List<String> still, List<String> unsure) {
         if (still.isEmpty() && unsure.isEmpty()) {
-            return " None of the others was kept.";
+            return " The rest of the request was rolled back.";
         }
         var made =
                 still.isEmpty()
                         ? ""
-                        : " Of the others these may still be there, stopped: %s."
+                        : " These VMs from the request may still exist (stopped): %s."
                                 .formatted(String.join(", ", still));
         return unsure.isEmpty()
                 ? made
                 : made
-                        + " Whether this request made %s is not known: look before you delete."
+                        + " This request may or may not have created %s; check before deleting."
                                 .formatted(String.join(", ", unsure));
     }
 

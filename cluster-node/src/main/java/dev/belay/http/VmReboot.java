@@ -50,9 +50,9 @@ record VmReboot(
                     .thenApply(_ -> {
                         throw new ProblemException(
                                 Problem.Code.CONFLICT,
-                                "VM '%s' did not begin to shut down in time, so the reboot was cancelled."
+                                "VM '%s' did not start shutting down in time, so the reboot was canceled."
                                         .formatted(vm),
-                                "See why: belay vm show " + vm);
+                                "For details: belay vm show " + vm);
                     });
         }
         return CompletableFuture.supplyAsync(current, LATER)

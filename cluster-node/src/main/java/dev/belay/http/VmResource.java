@@ -30,9 +30,9 @@ import org.apache.pekko.http.javadsl.model.headers.RawHeader;
 final class VmResource {
     static final String UNCHANGED = " Nothing was changed.";
     private static final String WHICH_SERVER =
-            "Give the name of the server to which the VM is to go: belay server list, or GET /api/v1/servers.";
+            "Specify the target server. List servers: belay server list, or GET /api/v1/servers.";
     private static final String EXISTING =
-            "See those that exist: belay vm list, or GET /api/v1/vms.";
+            "List VMs: belay vm list, or GET /api/v1/vms.";
 
     private static final int LINES = 100;
     private static final int MOST_LINES = 10_000;
@@ -187,13 +187,13 @@ final class VmResource {
                 .ifPresent(other -> {
                     throw new ProblemException(
                             Code.CONFLICT,
-                            "VM '%s' cannot start, as %s uses a disk of it."
+                            "VM '%s' cannot start because %s is using one of its disks."
                                             .formatted(name, caller.shown(other))
                                     + UNCHANGED,
                             caller.mayAskFor(other)
-                                    ? "Stop that one first: belay vm stop %s --wait"
+                                    ? "Stop the other VM first: belay vm stop %s --wait"
                                             .formatted(other)
-                                    : "Ask an admin to stop that one first.");
+                                    : "Ask an admin to stop the other VM first.");
                 });
     }
 
@@ -240,7 +240,7 @@ final class VmResource {
         if (!node.role().equals("server")) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
-                    "'%s' is a witness, which runs no VMs.".formatted(node.name()) + UNCHANGED,
+                    "Node '%s' is a witness and does not run VMs.".formatted(node.name()) + UNCHANGED,
                     WHICH_SERVER);
         }
         return node.name();
@@ -264,7 +264,7 @@ final class VmResource {
     private CompletionStage<VmState> carry(VmName vm, VmInput.Request request) {
         var wish =
                 new Carrier.Wish(
-                        "%s of vm %s".formatted(request.getClass().getSimpleName(), vm),
+                        "%s for vm %s".formatted(request.getClass().getSimpleName(), vm),
                         "/api/v1/vms/" + vm,
                         repeat(request),
                         !(request instanceof VmInput.Delete
@@ -317,13 +317,13 @@ final class VmResource {
                     new Problem(
                             Code.NAME_TAKEN,
                             detail,
-                            "See what runs under it: belay vm show %s, or GET /api/v1/vms/%s. To change it: belay vm change -f <file>. Or choose another name."
+                            "Inspect the existing VM: belay vm show %s, or GET /api/v1/vms/%s. Change it with belay vm change -f <file>, or choose another name."
                                     .formatted(vm, vm));
             case CONFLICT ->
                     new Problem(
                             Code.CONFLICT,
                             detail,
-                            "See where it stands and why: belay vm show %s, or GET /api/v1/vms/%s, field 'explanation'."
+                            "Check the VM's status: belay vm show %s, or the 'explanation' field of GET /api/v1/vms/%s."
                                     .formatted(vm, vm));
             case UNSUPPORTED -> unsupported(detail);
         };
@@ -332,21 +332,21 @@ final class VmResource {
     private static String repeat(VmInput.Request wish) {
         return switch (wish) {
             case VmInput.Change _ ->
-                    "Repeating is safe: a specification that the VM has already changes nothing";
+                    "Retrying is safe: applying the same specification again has no effect";
             case VmInput.Create _, VmInput.CreateWithDisks _ ->
-                    "Repeating is safe: if it was carried out, the repeat is refused with 'name-taken'";
+                    "Retrying is safe: if the VM was created, the retry fails with 'name-taken'";
             case VmInput.Start _ ->
-                    "Repeating is safe: starting a VM that shall run changes nothing";
+                    "Retrying is safe: starting a VM that is already started has no effect";
             case VmInput.Stop _ ->
-                    "Repeating is safe: stopping a VM that shall be stopped changes nothing";
+                    "Retrying is safe: stopping a VM that is already stopped has no effect";
             case VmInput.Protect _ ->
-                    "Repeating is safe: a level that the VM has already changes nothing";
+                    "Retrying is safe: setting the same protection level again has no effect";
             case VmInput.Move _ ->
-                    "Repeating is safe: a VM that runs there already stays where it is";
+                    "Retrying is safe: a VM that is already on the target server stays there";
             case VmInput.Switchover _ ->
-                    "Look before you repeat it: if it was carried out, the repeat moves the VM back";
+                    "Do not retry without checking: if the switchover succeeded, a retry switches the VM back";
             case VmInput.Delete _ ->
-                    "Repeating is safe, unless somebody created a VM of that name since: if it was carried out, the repeat is refused with 'vm-not-found'";
+                    "Retrying is safe unless a new VM with this name has been created since: if the VM was deleted, the retry fails with 'vm-not-found'";
         };
     }
 
@@ -371,7 +371,7 @@ final class VmResource {
     }
 
     static Problem unsupported(String detail) {
-        return new Problem(Code.UNSUPPORTED, detail, "Change the request as the detail says.");
+        return new Problem(Code.UNSUPPORTED, detail, "Correct the request and try again.");
     }
 
     private static Problem notFound(VmName vm) {

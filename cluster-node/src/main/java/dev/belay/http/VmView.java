@@ -133,7 +133,7 @@ record VmView(
     VmView withClockLag(Duration lag) {
         return withExplanation(
                 explanation
-                        + " Its guest agent does not set its clock, which has lost at least %d s in pauses: see whether qemu-guest-agent runs in the guest."
+                        + " The guest clock has lost at least %d s during pauses, and the guest agent is not correcting it. Check that qemu-guest-agent is running in the guest."
                                 .formatted(lag.toSeconds()));
     }
 

@@ -77,21 +77,21 @@ final class YamlDocuments {
             }
             return all;
         } catch (YAMLException e) {
-            throw new Unreadable("it is not valid YAML: " + told(e, clean));
+            throw new Unreadable("invalid YAML: " + told(e, clean));
         }
     }
 
     private JsonNode tree(Node node) throws Unreadable {
         if (++nodes > MOST_NODES) {
-            throw new Unreadable("it is too large with its aliases (*name) written out");
+            throw new Unreadable("the document is too large after expanding aliases (*name)");
         }
         if (node.getTag().getValue().startsWith("!")) {
             throw new Unreadable(
-                    "line %d has %s, which means nothing here"
+                    "line %d contains the unsupported tag %s"
                             .formatted(line(node), Fields.shown(node.getTag().getValue())));
         }
         if (++depth > MOST_DEPTH) {
-            throw new Unreadable("line %d is too deep in others".formatted(line(node)));
+            throw new Unreadable("line %d is nested too deeply".formatted(line(node)));
         }
         var tree = value(node);
         depth--;
@@ -111,7 +111,7 @@ final class YamlDocuments {
                 yield all;
             }
             case MappingNode mapping -> object(mapping);
-            default -> throw new Unreadable("it cannot be understood at line " + line(node));
+            default -> throw new Unreadable("unsupported syntax on line " + line(node));
         };
     }
 
@@ -122,7 +122,7 @@ final class YamlDocuments {
         for (var entry : mapping.getValue()) {
             if (!(entry.getKeyNode() instanceof ScalarNode key)) {
                 throw new Unreadable(
-                        "line %d has a list or an object where a field's name should be"
+                        "line %d has a list or an object in place of a field name"
                                 .formatted(line(entry.getKeyNode())));
             }
             if (key.getTag().equals(Tag.MERGE)) {
@@ -133,7 +133,7 @@ final class YamlDocuments {
             var before = lines.put(name, line(key));
             if (before != null) {
                 throw new Unreadable(
-                        "the field '%s' is there twice, in line %d and in line %d"
+                        "duplicate field '%s' on lines %d and %d"
                                 .formatted(Fields.shown(name), before, line(key)));
             }
             own.set(name, tree(entry.getValueNode()));
@@ -148,7 +148,7 @@ final class YamlDocuments {
         for (var part : parts) {
             if (!part.isObject()) {
                 throw new Unreadable(
-                        "line %d merges (<<) %s, and only an object can be merged"
+                        "line %d merges (<<) %s, but only objects can be merged"
                                 .formatted(line, SpecParser.kind(part)));
             }
             for (var field : part.properties()) {
@@ -181,7 +181,7 @@ final class YamlDocuments {
 
     private static String told(YAMLException e, String text) {
         if (e instanceof ReaderException character) {
-            return "line %d has the character U+%04X, which no text has"
+            return "line %d contains the invalid character U+%04X"
                     .formatted(
                             FileText.line(
                                     text,
@@ -195,7 +195,7 @@ final class YamlDocuments {
         // A tab and an odd blank are invisible, and YAML names them late or not at all.
         var tab = TAB_IN_FRONT.matcher(text);
         if (tab.find()) {
-            return "line %d begins with a tab: type blanks there"
+            return "line %d is indented with a tab; use spaces"
                     .formatted(FileText.line(text, tab.start()));
         }
         var odd = OddBlanks.first(text);

@@ -30,18 +30,18 @@ final class YamlSlips {
         for (int k = 0; k < lines.size(); k++) {
             var line = lines.get(k).stripTrailing();
             if (line.strip().startsWith("```")) {
-                return Optional.of("line %d has ```: take that line out".formatted(k + 1));
+                return Optional.of("line %d contains a Markdown code fence (```); remove that line".formatted(k + 1));
             }
             var colon = NO_BLANK_AFTER_COLON.matcher(line);
             if (colon.matches()) {
                 return Optional.of(
-                        "in line %d a blank is missing after the colon: write %s: %s"
+                        "missing space after the colon on line %d; use %s: %s"
                                 .formatted(k + 1, colon.group(1), Fields.shown(colon.group(2))));
             }
             var dash = NO_BLANK_AFTER_DASH.matcher(line);
             if (dash.matches()) {
                 return Optional.of(
-                        "in line %d a blank is missing after the dash: write - %s:"
+                        "missing space after the dash on line %d; use - %s:"
                                 .formatted(k + 1, dash.group(1)));
             }
         }
@@ -53,12 +53,12 @@ final class YamlSlips {
         var colon = NO_BLANK_AFTER_COLON.matcher(word);
         if (colon.matches()) {
             return Optional.of(
-                    "a blank is missing after the colon: write %s: %s"
+                    "missing space after the colon; use %s: %s"
                             .formatted(colon.group(1), Fields.shown(colon.group(2))));
         }
         return word.matches("-[A-Za-z]+")
                 ? Optional.of(
-                        "a blank is missing after the dash: write - " + word.substring(1) + ":")
+                        "missing space after the dash; use - " + word.substring(1) + ":")
                 : Optional.empty();
     }
 
@@ -78,7 +78,7 @@ final class YamlSlips {
         var colon = SECOND_COLON.matcher(line);
         return !isInNoBlock && colon.matches()
                 ? Optional.of(
-                        "line %d has a second colon: put the text of %s in quotes"
+                        "line %d contains a second colon; put the value of %s in quotes"
                                 .formatted(lines.size(), colon.group(1)))
                 : indented(lines);
     }
@@ -105,11 +105,11 @@ final class YamlSlips {
         return blanks == 0 || nearest == Integer.MAX_VALUE
                 ? Optional.empty()
                 : Optional.of(
-                        "line %d begins %s further %s than the lines above it"
+                        "line %d is indented %s %s than the lines above it"
                                 .formatted(
                                         lines.size(),
-                                        blanks == 1 ? "one blank" : blanks + " blanks",
-                                        last < nearest ? "left" : "right"));
+                                        blanks == 1 ? "one space" : blanks + " spaces",
+                                        last < nearest ? "less" : "more"));
     }
 
     /** Where a line's first field begins. */

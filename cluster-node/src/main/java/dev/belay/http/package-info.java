@@ -1,7 +1,4 @@
-/**
- * The admin endpoint of one node: HTTP in front of {@link dev.belay.admin.Admin}. No rule about VMs
- * lives here.
- */
+/** A node's HTTP API, a thin layer over {@link dev.belay.admin.Admin}. It authenticates and validates requests, and makes no decisions about VMs. */
 @NullMarked
 package dev.belay.http;
 
