@@ -4,7 +4,7 @@
       <pattern>%d{yyyy-MM-dd'T'HH:mm:ss.SSS} %-5level %logger{24} %msg%n%ex{12}</pattern>
     </encoder>
   </appender>
-  <!-- Whoever takes the log, or the disk that it goes to, may stand still: nothing else waits for that. -->
+  <!-- Asynchronous, so that a stalled log consumer or disk never blocks the node. -->
   <appender name="log" class="ch.qos.logback.classic.AsyncAppender">
     <queueSize>4096</queueSize>
     <neverBlock>true</neverBlock>
@@ -12,9 +12,9 @@
     <filter class="dev.belay.node.KnownWaits"/>
     <appender-ref ref="console"/>
   </appender>
-  <!-- Both say at INFO and WARN what every election and every lost connection makes them do. -->
+  <!-- Ratis and Pekko log every election and lost connection at INFO and WARN. -->
   <logger name="org.apache.ratis" level="${belay.log.ratis:-ERROR}"/>
-  <!-- Says at ERROR, with a stack trace, that a connection was just closed. -->
+  <!-- Logs every closed connection at ERROR, with a stack trace. -->
   <logger name="org.apache.ratis.grpc.client" level="OFF"/>
   <logger name="org.apache.pekko.remote" level="WARN"/>
   <logger name="org.apache.pekko.cluster.sharding" level="ERROR"/>

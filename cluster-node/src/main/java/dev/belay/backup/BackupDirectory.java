@@ -119,7 +119,7 @@ public record BackupDirectory(Path path) {
     private JsonNode read(String name) throws IOException {
         var file = path.resolve(name);
         if (!Files.isRegularFile(file) || Files.size(file) > MIB) {
-            throw new IOException(file + " is not a file of at most 1 MiB");
+            throw new IOException(file + " is not a regular file or exceeds 1 MiB");
         }
         return JSON.readTree(file.toFile());
     }

@@ -122,12 +122,12 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
             } else if (Verification.missing(backup).isEmpty()) {
                 older.add(new Member(backup, sequence.get()));
             } else {
-                warnings.add(backup.name() + " is damaged, and was neither counted nor removed");
+                warnings.add(backup.name() + " is damaged and was neither counted nor removed");
             }
         }
         if (!unproven.isEmpty()) {
             warnings.add(
-                    "kept %d older backup(s) of an earlier VM or of unknown origin, such as %s: remove them by hand when nobody needs them"
+                    "kept %d older backup(s) from an earlier VM or of unknown origin, such as %s; remove them manually when no longer needed"
                             .formatted(unproven.size(), unproven.getFirst()));
         }
         var inUse =
@@ -193,7 +193,7 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
         }
         try {
             if (hasOtherFiles(backup, backup.images()::contains)) {
-                return Optional.of("it holds files that Belay did not write");
+                return Optional.of("it contains files that Belay did not write");
             }
             backup.delete();
             return Optional.empty();

@@ -123,7 +123,7 @@ public final class BackupWriter {
                                         Files.getLastModifiedTime(draft.path()).toInstant()));
             }
         } catch (IOException e) {
-            LOG.warn("Cannot remove unfinished backups beside {}", path, e);
+            LOG.warn("Cannot remove unfinished backups next to {}", path, e);
         }
     }
 
@@ -166,7 +166,7 @@ public final class BackupWriter {
                 warnings.add("older backups were not removed: cannot read " + e.getMessage());
             }
         }
-        removed.forEach(name -> LOG.info("Removed the backup {}", path.resolveSibling(name)));
+        removed.forEach(name -> LOG.info("Removed backup {}", path.resolveSibling(name)));
         return new BackupSeries.Pruned(List.copyOf(removed), warnings);
     }
 

@@ -31,7 +31,7 @@ public record Checksum(long bytes, String sha256) {
             }
             return new Checksum(bytes, HexFormat.of().formatHex(digest.digest()));
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("Every Java has SHA-256", e);
+            throw new IllegalStateException("This Java runtime does not support SHA-256", e);
         }
     }
 

@@ -1,6 +1,5 @@
 /**
- * The format of a backup directory: its manifest, verification and retention. Servers and the
- * command line share it.
+ * The backup directory format: manifest, verification and retention. Shared by servers and the CLI.
  */
 @NullMarked
 package dev.belay.backup;

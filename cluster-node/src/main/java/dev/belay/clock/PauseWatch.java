@@ -58,7 +58,7 @@ public final class PauseWatch {
             }
         } catch (IOException | NumberFormatException e) {
             LOG.warn(
-                    "this server is a virtual one without a clock of its own ({}): never pause it, as its VMs would go on with leases that are over",
+                    "this server is a VM without a real-time clock ({}). Never pause it: its VMs would resume with expired leases",
                     e.getMessage());
         }
     }
@@ -84,14 +84,14 @@ public final class PauseWatch {
                 if (stood > 0) {
                     onPause.run();
                     LOG.warn(
-                            "this virtual server stood still for {} s or more, and does not know which of its leases are over: its VMs wait for the next ones",
+                            "this virtual server was paused for at least {} s, so its leases may have expired; VMs are paused until renewal",
                             Math.ceilDiv(stood, NANOS_PER_SECOND));
                 }
             } catch (InterruptedException _) {
                 Thread.currentThread().interrupt();
                 return;
             } catch (IOException | RuntimeException e) {
-                LOG.debug("The machine's own clock could not be read", e);
+                LOG.debug("cannot read the real-time clock", e);
             }
         }
     }

@@ -1,4 +1,4 @@
-/** The clock that leases are counted on. */
+/** The clock used for leases, and pause detection for virtual servers. */
 @NullMarked
 package dev.belay.clock;
 

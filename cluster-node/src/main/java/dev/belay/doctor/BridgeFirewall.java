@@ -39,9 +39,9 @@ final class BridgeFirewall implements Check {
                 : List.of(
                         Finding.unknown(
                                 ABOUT,
-                                "It filters what VMs send, and its rules cannot be seen: %s."
+                                "The firewall filters VM traffic, but its rules cannot be listed: %s."
                                         .formatted(rules.complaint()),
-                                "Ask as root."));
+                                "Run as root."));
     }
 
     /**
@@ -54,10 +54,10 @@ final class BridgeFirewall implements Check {
     private static Finding dropped(String table) {
         return Finding.bad(
                 ABOUT,
-                "It drops what VMs and their clients send each other through this machine's bridges (table %s of nft list ruleset): nobody reaches a VM here."
+                "The firewall drops bridged traffic (table %s in nft list ruleset), so clients cannot reach VMs on this server."
                         .formatted(table),
-                "If Docker made these rules: systemctl enable --now belay-docker-firewall ("
+                "If Docker added these rules, run: systemctl enable --now belay-docker-firewall (see "
                         + Manual.page("docker.md")
-                        + " has more). Else let through what bridges forward, or nothing of it be filtered: sysctl net.bridge.bridge-nf-call-iptables=0");
+                        + "). Otherwise allow bridged traffic, or exempt it from filtering: sysctl net.bridge.bridge-nf-call-iptables=0");
     }
 }

@@ -22,9 +22,9 @@ import java.util.stream.Collectors;
 final class Bridges implements Check {
     private static final String ABOUT = "bridge";
     private static final String MAKE =
-            "Make one over the card that leads to the clients, as "
-                    + Manual.page("install.md")
-                    + " shows (Networks).";
+            "Create a bridge on the client-facing NIC, as described in "
+                    + Manual.page("networking.md")
+                    + ".";
     private static final Duration PATIENCE = Duration.ofSeconds(2);
 
     private final TapNames names;
@@ -77,7 +77,7 @@ final class Bridges implements Check {
                         .flatMap(name -> view.link(name).stream())
                         .toList();
         if (bridges.isEmpty()) {
-            return List.of(Finding.bad(ABOUT, "There is none, so no VM has a network.", MAKE));
+            return List.of(Finding.bad(ABOUT, "No bridge found, so VMs have no network.", MAKE));
         }
         var inner = bridges.stream().filter(bridge -> view.candidates(bridge).isEmpty()).toList();
         var findings = new ArrayList<Finding>();
@@ -92,12 +92,12 @@ final class Bridges implements Check {
                     findings.isEmpty()
                             ? Finding.bad(
                                     ABOUT,
-                                    "No network card is in %s, so clients reach no VM."
+                                    "No NIC is attached to %s, so clients cannot reach any VM."
                                             .formatted(all),
                                     MAKE)
                             : Finding.good(
                                     ABOUT + " " + all,
-                                    "No network card is in it, so it is not for VMs that clients are to reach."));
+                                    "No NIC is attached. Use this bridge only for VMs that clients do not need to reach."));
         }
         return findings;
     }
@@ -108,30 +108,30 @@ final class Bridges implements Check {
         if (uplink.health() == Health.FAILED) {
             return Finding.bad(
                     about,
-                    "Clients reach no VM through it: %s.".formatted(uplink.why()),
-                    "Plug in the cable, and switch the card on: ip link set %s up"
+                    "Clients cannot reach VMs through this bridge: %s.".formatted(uplink.why()),
+                    "Check the cable and bring the NIC up: ip link set %s up"
                             .formatted(view.candidates(bridge).getFirst().name()));
         }
         if (bridge.spanningTree()) {
             return Finding.poor(
                     about,
-                    "It has STP on: after each start, move and failover to here, nobody hears a VM for %d s."
+                    "STP is enabled, so a VM is unreachable for %d s after it starts on, migrates to or fails over to this server."
                             .formatted(deafness.toSeconds()),
-                    "If its network has no loops: ip link set %s type bridge stp_state 0, and the same in the network configuration."
+                    "If the network has no loops, run: ip link set %s type bridge stp_state 0. Disable STP in the network configuration too."
                             .formatted(bridge.name()));
         }
         return uplink.health() == Health.UNKNOWN
                 ? Finding.unknown(
                         about,
-                        "Several of its ports may lead to the clients: %s."
+                        "Cannot determine which port is the uplink: %s."
                                 .formatted(
                                         view.candidates(bridge).stream()
                                                 .map(Link::name)
                                                 .collect(Collectors.joining(", "))),
-                        "Name the right one in belay.uplinks.")
+                        "Specify the uplink in belay.uplinks.")
                 : Finding.good(
                         about,
-                        "It leads to the clients by %s, and has STP off."
+                        "The uplink is %s, and STP is disabled."
                                 .formatted(view.candidates(bridge).getFirst().name()));
     }
 }

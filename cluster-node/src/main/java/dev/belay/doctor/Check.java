@@ -14,7 +14,7 @@ interface Check {
     default Finding late() {
         return Finding.unknown(
                 about(),
-                "It did not answer in time.",
-                "Ask again; if it stays so, see what the kernel says: journalctl -k");
+                "The check timed out.",
+                "Try again. If the problem persists, check the kernel log: journalctl -k");
     }
 }

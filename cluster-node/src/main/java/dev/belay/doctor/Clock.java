@@ -9,7 +9,7 @@ final class Clock implements Check {
     private static final String ABOUT = "clock";
     private static final Duration LIMIT = Duration.ofSeconds(3);
     private static final String REMEDY =
-            "Let NTP set it: timedatectl set-ntp true, or install chrony.";
+            "Enable NTP: run timedatectl set-ntp true, or install chrony.";
 
     @Override
     public String about() {
@@ -37,14 +37,14 @@ final class Clock implements Check {
     static Finding judge(String systemd, String chrony) {
         if (systemd.equals("yes")
                 || chrony.matches("(?s).*Leap status\\s*: (Normal|Insert|Delete).*")) {
-            return Finding.good(ABOUT, "It is set by NTP.");
+            return Finding.good(ABOUT, "Synchronized with NTP.");
         }
         return systemd.equals("no") || chrony.contains("Not synchronised")
                 ? Finding.poor(
                         ABOUT,
-                        "Nobody sets it, so times in reports may not fit together. VMs are safe all the same.",
+                        "Not synchronized, so timestamps in reports may be inconsistent. VMs are not at risk.",
                         REMEDY)
                 : Finding.unknown(
-                        ABOUT, "Neither timedatectl nor chronyc tells whether it is set.", REMEDY);
+                        ABOUT, "Neither timedatectl nor chronyc reports whether the clock is synchronized.", REMEDY);
     }
 }

@@ -50,9 +50,9 @@ final class Disks implements Check {
     public Finding late() {
         return Finding.bad(
                 ABOUT,
-                "A small write to %s did not end in time: a disk stands still, or nearly so."
+                "A small write to %s timed out. The disk is hung or extremely slow."
                         .formatted(disks.equals(data) ? data : data + " or " + disks),
-                "Look what the kernel says of it (journalctl -k), and replace it.");
+                "Check the kernel log (journalctl -k) and replace the disk.");
     }
 
     @Override
@@ -87,7 +87,7 @@ final class Disks implements Check {
     static Finding notMounted(Path folder, Path mount) {
         return Finding.bad(
                 ABOUT + " " + folder,
-                "Its disk is not mounted at %s, though /etc/fstab says so: what the node and its VMs had there is missing."
+                "%s is listed in /etc/fstab but not mounted, so the node and VM data stored there is unavailable."
                         .formatted(mount),
                 "Stop the node, mount the disk (mount %s), and start the node."
                         .formatted(Tool.word(mount.toString())));
@@ -100,8 +100,8 @@ final class Disks implements Check {
     static Finding notMounted(Path disks) {
         return Finding.poor(
                 ABOUT + " " + disks,
-                "It is on the same disk as the journal, though it was given a place of its own (belay.node.disks-dir).",
-                "Mount its disk.");
+                "belay.node.disks-dir is set, but is on the same disk as the cluster log.",
+                "Mount the disk intended for this directory.");
     }
 
     /**
@@ -142,35 +142,35 @@ final class Disks implements Check {
         if (place.free() < NEEDED) {
             return Finding.bad(
                     about,
-                    "It is full: %d MiB are free.".formatted(place.free() >> 20),
-                    "Make room, or name another folder in %s.".formatted(place.key()));
+                    "The disk is full (%d MiB free).".formatted(place.free() >> 20),
+                    "Free up space, or set %s to another directory.".formatted(place.key()));
         }
         if (place.write().isEmpty()) {
             return isRoot
                     ? Finding.bad(
                             about,
-                            "Nothing can be written there.",
-                            "Mount its disk for writing, or name another folder in %s."
+                            "The directory is not writable.",
+                            "Mount the disk read-write, or set %s to another directory."
                                     .formatted(place.key()))
-                    : Finding.unknown(about, "You may not write there.", "Ask as root.");
+                    : Finding.unknown(about, "You do not have write permission.", "Run as root.");
         }
         var write = place.write().get();
         if (write.compareTo(JournalDisk.QUICK_ENOUGH) > 0) {
             return new Finding(
                     about,
                     write.compareTo(MUCH_TOO_SLOW) < 0 ? Finding.Verdict.POOR : Finding.Verdict.BAD,
-                    "It needs %d ms to make a small write durable; with more than %d, failovers take longer."
+                    "A small synchronous write takes %d ms. More than %d ms slows down failover."
                             .formatted(write.toMillis(), JournalDisk.QUICK_ENOUGH.toMillis()),
-                    "Put %s on an SSD that has little else to do.".formatted(place.key()));
+                    "Put %s on a lightly loaded SSD.".formatted(place.key()));
         }
         return place.free() < WISHED
                 ? Finding.poor(
                         about,
-                        "Only %d MiB are free.".formatted(place.free() >> 20),
-                        "Make room before VMs have their disks there.")
+                        "Only %d MiB free.".formatted(place.free() >> 20),
+                        "Free up space before storing VM disks here.")
                 : Finding.good(
                         about,
-                        "%d GiB are free, and a small write is durable within %d ms."
+                        "%d GiB free. A small synchronous write takes less than %d ms."
                                 .formatted(place.free() >> 30, write.toMillis() + 1));
     }
 }

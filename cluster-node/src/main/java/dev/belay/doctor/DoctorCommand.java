@@ -29,9 +29,9 @@ import picocli.CommandLine.Spec;
         name = "doctor",
         mixinStandardHelpOptions = true,
         description = {
-            "Says what this machine lacks or has wrong, and how to mend it. It changes nothing.",
-            "Run it as root: before you configure Belay, beside a node, or when one does not start.",
-            "Exit code: 1 when something is bad."
+            "Check this machine for problems and suggest fixes. Makes no changes.",
+            "Run as root: before you configure Belay, while a node is running, or when a node fails to start.",
+            "Exit code: 1 if any check reports 'bad'."
         })
 public final class DoctorCommand implements Callable<Integer> {
     /** People wait ten seconds in all, and Java takes one of them. */
@@ -44,10 +44,10 @@ public final class DoctorCommand implements Callable<Integer> {
     @Option(
             names = {"-c", "--config"},
             paramLabel = "FILE",
-            description = "the node's configuration, default " + NodeCommand.USUAL_CONFIG)
+            description = "Node configuration file; default: " + NodeCommand.USUAL_CONFIG)
     private Optional<Path> config = Optional.empty();
 
-    @Option(names = "--json", description = "Print JSON, for programs")
+    @Option(names = "--json", description = "Print JSON")
     private boolean json;
 
     @Override
@@ -59,7 +59,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 EXAMINATION.of(
                         checks(plan),
                         left -> {
-                            err.println("belay: still looking at: " + String.join(", ", left));
+                            err.println("belay: still checking: " + String.join(", ", left));
                             err.flush();
                         });
         if (json) {

@@ -73,7 +73,7 @@ record Examination(Duration pause, int pauses) {
             } catch (TimeoutException _) {
                 progress.accept(names(unfinished(looks)));
             } catch (ExecutionException e) {
-                throw new IllegalStateException("A check failed as no check may", e);
+                throw new IllegalStateException("A check failed unexpectedly", e);
             }
         }
     }
@@ -94,9 +94,9 @@ record Examination(Duration pause, int pauses) {
     private static Finding busy(List<Check> late) {
         return Finding.unknown(
                 "machine",
-                "It is so busy that these could not be looked at in time: %s."
+                "The machine is so busy that these checks timed out: %s."
                         .formatted(String.join(", ", names(late))),
-                "Ask again when it has less to do; top shows what keeps it busy.");
+                "Try again when the load is lower. Use top to find the cause.");
     }
 
     /** Runs one check. If it fails, that is what it finds, and the others go on. */
@@ -107,8 +107,8 @@ record Examination(Duration pause, int pauses) {
             return List.of(
                     Finding.unknown(
                             check.about(),
-                            "It could not be looked at: " + e + ".",
-                            "If you run this as root, please report it."));
+                            "The check failed: " + e + ".",
+                            "If this happens as root, please report it as a bug."));
         }
     }
 }

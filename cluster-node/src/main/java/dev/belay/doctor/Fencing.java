@@ -56,8 +56,8 @@ final class Fencing implements Check {
                         List.of(
                                 Finding.unknown(
                                         ABOUT,
-                                        "The node here has not asked the fence agents yet.",
-                                        "Ask again in some minutes.")));
+                                        "The local node has not tested the fence agents yet.",
+                                        "Try again in a few minutes.")));
     }
 
     /** The agents are asked one after the other, as many devices take one login at a time. */
@@ -96,8 +96,8 @@ final class Fencing implements Check {
                 findings.add(
                         Finding.poor(
                                 ABOUT + " of " + server,
-                                "Its fence agent is of no use from here: %s.".formatted(trouble),
-                                "Correct belay.fencing.agents.%s. Until then VMs wait for the end of that server's lease when it dies."
+                                "The fence agent does not work from this node: %s.".formatted(trouble),
+                                "Fix belay.fencing.agents.%s. Until then, failover from that server waits for its lease to expire."
                                         .formatted(server)));
             }
         });
@@ -105,7 +105,7 @@ final class Fencing implements Check {
             findings.add(
                     Finding.good(
                             ABOUT,
-                            "The fence agents of these servers answer: %s."
+                            "Fence agents are responding for: %s."
                                     .formatted(String.join(", ", well))));
         }
         return findings;

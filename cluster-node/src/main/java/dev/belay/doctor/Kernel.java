@@ -32,7 +32,7 @@ final class Kernel implements Check {
         if (!version.find()) {
             return Finding.unknown(
                     ABOUT,
-                    "It calls itself '%s', which is no version.".formatted(release),
+                    "Unrecognized kernel version '%s'.".formatted(release),
                     "Use Linux 6.1 or newer.");
         }
         int number =
@@ -41,15 +41,15 @@ final class Kernel implements Check {
         if (number < NEEDED) {
             return Finding.bad(
                     ABOUT,
-                    "Linux %s is too old: VMs need 4.5.".formatted(release),
-                    "Update the system to one with Linux 6.1 or newer.");
+                    "Linux %s is too old. VMs require at least 4.5.".formatted(release),
+                    "Upgrade to Linux 6.1 or newer.");
         }
         return number < WISHED
                 ? Finding.poor(
                         ABOUT,
-                        "With Linux %s, clients wait longer when the second copy of a VM in lockstep takes over."
+                        "On Linux %s, clients wait longer when the secondary of a lockstep VM takes over."
                                 .formatted(release),
-                        "Update to Linux 6.1 or newer when you can.")
-                : Finding.good(ABOUT, "Linux %s is new enough.".formatted(release));
+                        "Upgrade to Linux 6.1 or newer when possible.")
+                : Finding.good(ABOUT, "Linux %s is supported.".formatted(release));
     }
 }

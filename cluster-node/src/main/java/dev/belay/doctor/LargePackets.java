@@ -108,9 +108,9 @@ final class LargePackets implements Check {
                 ? Optional.of(
                         Finding.bad(
                                 "node " + node.name(),
-                                "Large packets to %s are lost: small ones arrive, and none of %d bytes, as this machine sends them. Copies of disks and memory do not get through."
+                                "Small packets reach %s, but packets of %d bytes (this machine's MTU) are dropped. Disk and memory replication will fail."
                                         .formatted(node.address(), answers.bytes()),
-                                "Is the MTU the same everywhere? Compare it on the cards of both machines (ip link) and on the switch between them."))
+                                "Check that the MTU matches on the NICs of both machines (ip link) and on the switch between them."))
                 : Optional.empty();
     }
 }

@@ -43,11 +43,11 @@ final class Lockstep implements Check {
 
     static Finding judge(boolean isProven) {
         return isProven
-                ? Finding.good(ABOUT, "VMs can run in lockstep here.")
+                ? Finding.good(ABOUT, "This server can run VMs in lockstep.")
                 : Finding.unknown(
                         ABOUT,
-                        "It was not tried out yet with this QEMU and these settings.",
-                        "Start the node, which does it within a minute, and ask again.");
+                        "The lockstep self-test has not run yet with this QEMU and these settings.",
+                        "Start the node and try again. The self-test runs within a minute.");
     }
 
     /**
@@ -57,14 +57,14 @@ final class Lockstep implements Check {
         var proved = node.path("lockstep");
         if (!proved.isBoolean()) {
             return Finding.unknown(
-                    ABOUT, "The node has not told yet whether it works here.", "Ask again soon.");
+                    ABOUT, "The node has not reported its lockstep self-test result yet.", "Try again shortly.");
         }
         return proved.asBoolean()
-                ? Finding.good(ABOUT, "VMs can run in lockstep here.")
+                ? Finding.good(ABOUT, "This server can run VMs in lockstep.")
                 : Finding.poor(
                         ABOUT,
-                        "No VM runs in lockstep here. The node says: "
+                        "This server cannot run VMs in lockstep. The node reports: "
                                 + node.path("explanation").asText(),
-                        "Mend what it names; it is tried again every five minutes.");
+                        "Fix the reported problem. The self-test is retried every five minutes.");
     }
 }

@@ -37,16 +37,16 @@ final class Memory implements Check {
         if (forVms > machine) {
             return Finding.bad(
                     ABOUT,
-                    "VMs may take %d MiB, and the machine has %d: the kernel would kill some of them."
+                    "VMs may use %d MiB, but the machine has only %d MiB. The kernel's OOM killer would terminate some of them."
                             .formatted(forVms, machine),
-                    "Lower belay.server.memory-mib, or leave it out.");
+                    "Lower or remove belay.server.memory-mib.");
         }
         return forVms < SMALL_VM
                 ? Finding.poor(
                         ABOUT,
-                        "Of %d MiB, %d are for VMs, which is too little for most."
+                        "%d MiB total, but only %d MiB for VMs. Most VMs need more."
                                 .formatted(machine, forVms),
-                        "Give the machine more memory, or let it be a witness.")
-                : Finding.good(ABOUT, "Of %d MiB, %d are for VMs.".formatted(machine, forVms));
+                        "Add memory, or use this machine as a witness.")
+                : Finding.good(ABOUT, "%d MiB total, %d MiB for VMs.".formatted(machine, forVms));
     }
 }

@@ -111,49 +111,49 @@ final class OtherNodes implements Check {
         if (seen.containsValue(Reach.NOWHERE)) {
             return Finding.bad(
                     about,
-                    "Its name %s has no address.".formatted(node.address()),
-                    "Write its IP address into belay.cluster.nodes.");
+                    "Cannot resolve host name %s.".formatted(node.address()),
+                    "Use the node's IP address in belay.cluster.nodes.");
         }
         if (seen.containsValue(Reach.HERE)) {
             return Finding.bad(
                     about,
-                    "By its name %s this machine means itself.".formatted(node.address()),
-                    "Write its IP address into belay.cluster.nodes, or correct /etc/hosts.");
+                    "Host name %s resolves to a loopback address on this machine.".formatted(node.address()),
+                    "Use the node's IP address in belay.cluster.nodes, or fix /etc/hosts.");
         }
         var silent = having(Reach.SILENT, seen);
         if (silent.size() == seen.size()) {
             return Finding.bad(
                     about,
-                    "Nothing comes back from %s: it is off, its wire is cut, or a firewall drops all."
+                    "No response from %s. The machine is off or disconnected, or a firewall is dropping all traffic."
                             .formatted(node.address()),
-                    "Switch it on, and let TCP pass between all nodes ("
-                            + Manual.page("install.md")
-                            + ", Networks).");
+                    "Power it on and allow TCP between all nodes (see "
+                            + Manual.page("networking.md")
+                            + ").");
         }
         if (!silent.isEmpty()) {
             return Finding.bad(
                     about,
-                    "A firewall drops what goes to %s, port %s."
+                    "A firewall is dropping traffic to %s, port %s."
                             .formatted(node.address(), joined(silent)),
-                    "Let TCP pass between all nodes ("
-                            + Manual.page("install.md")
-                            + ", Networks).");
+                    "Allow TCP between all nodes (see "
+                            + Manual.page("networking.md")
+                            + ").");
         }
         var refused =
                 having(Reach.REFUSED, seen).stream().filter(port -> port != replicas).toList();
         if (refused.isEmpty()) {
-            return Finding.good(about, "It runs, and its ports can be reached.");
+            return Finding.good(about, "Running, and all ports are reachable.");
         }
         return seen.entrySet().stream()
                         .anyMatch(one -> one.getKey() != replicas && one.getValue() == Reach.OPEN)
                 ? Finding.bad(
                         about,
-                        "It runs, and refuses connections to port %s.".formatted(joined(refused)),
-                        "If it has not just started, a firewall does that: let TCP pass between all nodes.")
+                        "Running, but refusing connections on port %s.".formatted(joined(refused)),
+                        "Unless the node has just started, a firewall is the cause. Allow TCP between all nodes.")
                 : Finding.poor(
                         about,
-                        "Its machine answers, and no node runs there.",
-                        "Start it there: systemctl start belay-node. If it does run, a firewall rejects connections: let TCP pass between all nodes.");
+                        "The machine is reachable, but the node is not running.",
+                        "On that machine, run: systemctl start belay-node. If the node is already running, a firewall is rejecting connections; allow TCP between all nodes.");
     }
 
     private static List<Integer> having(Reach reach, Map<Integer, Reach> seen) {

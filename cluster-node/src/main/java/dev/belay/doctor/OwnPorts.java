@@ -74,8 +74,8 @@ final class OwnPorts implements Check {
             findings.add(
                     Finding.unknown(
                             ABOUT,
-                            "It cannot be seen which are taken: %s.".formatted(listed.complaint()),
-                            "Install the package iproute2 if it is missing, or ask again."));
+                            "Cannot list the ports in use: %s.".formatted(listed.complaint()),
+                            "Install the iproute2 package if it is missing, or try again."));
         } else {
             findings.addAll(
                     judge(
@@ -109,13 +109,13 @@ final class OwnPorts implements Check {
         var numeric = numeric(address);
         return Finding.bad(
                 "address",
-                "No network card here has this node's address, %s%s."
+                "This node's address, %s%s, is not assigned to any local NIC."
                         .formatted(
                                 address,
                                 numeric.equals(address)
                                         ? ""
-                                        : ", which is %s here".formatted(numeric)),
-                "Give it to the card of the cluster network, or correct belay.node.name or belay.cluster.nodes.");
+                                        : " (resolves to %s)".formatted(numeric)),
+                "Assign it to the NIC on the cluster network, or fix belay.node.name or belay.cluster.nodes.");
     }
 
     static List<Wanted> wanted(Plan plan) {
@@ -221,8 +221,8 @@ final class OwnPorts implements Check {
                 Finding.good(
                         ABOUT,
                         (isRunning
-                                        ? "Belay has those that it needs here: %s."
-                                        : "Those that a node needs are free: %s.")
+                                        ? "The required ports are free or in use by Belay: %s."
+                                        : "The required ports are free: %s.")
                                 .formatted(all)));
     }
 
@@ -230,19 +230,19 @@ final class OwnPorts implements Check {
         var about = "port " + port.port();
         if (holders.isEmpty() && !isRoot) {
             return Finding.unknown(
-                    about, "A program holds it, and you may not see which.", "Ask as root.");
+                    about, "In use by a process that you do not have permission to see.", "Run as root.");
         }
         return Finding.bad(
                 about,
                 holders.isEmpty()
-                        ? "A program that cannot be seen from here holds it, perhaps one in a container."
-                        : "Another program holds it: %s (process %d)."
+                        ? "In use by an unknown process, possibly in a container."
+                        : "In use by %s (process %d)."
                                 .formatted(holders.getFirst().name(), holders.getFirst().process()),
-                "End that program, or choose another port in %s%s."
+                "Stop that process, or set %s to another port%s."
                         .formatted(
                                 port.key(),
                                 port.key().startsWith("belay.http")
                                         ? ""
-                                        : ", the same on all nodes"));
+                                        : " (the same on all nodes)"));
     }
 }

@@ -50,7 +50,7 @@ final class Parts implements Check {
                         .distinct()
                         .collect(Collectors.joining(", "));
         if (!well.isEmpty()) {
-            findings.add(Finding.good(ABOUT, "These say that they are well: %s.".formatted(well)));
+            findings.add(Finding.good(ABOUT, "Healthy: %s.".formatted(well)));
         }
         if (parts.stream()
                 .filter(part -> part.kind() == Kind.DRIVE)
@@ -58,8 +58,8 @@ final class Parts implements Check {
             findings.add(
                     Finding.unknown(
                             ABOUT,
-                            "No drive tells whether it is about to fail.",
-                            "If this machine has drives of its own, install smartctl (package smartmontools)."));
+                            "No drive reports its SMART status.",
+                            "If this machine has physical drives, install smartctl (package smartmontools)."));
         }
         return findings;
     }
@@ -68,10 +68,10 @@ final class Parts implements Check {
         return new Finding(
                 (word(part.kind()) + " " + part.name()).strip(),
                 part.health() == Health.FAILED ? Finding.Verdict.BAD : Finding.Verdict.POOR,
-                "It is sick: %s.".formatted(part.why()),
-                "Repair or replace it; "
+                "Unhealthy: %s.".formatted(part.why()),
+                "Repair or replace the component. See "
                         + Manual.page("failures.md")
-                        + " says what VMs do meanwhile (A server gets sick).");
+                        + " for what happens to VMs on a degraded server.");
     }
 
     private static String word(Kind kind) {

@@ -53,20 +53,20 @@ record Plan(
     static Plan read(Path file, boolean isNamed) {
         if (Files.notExists(file)) {
             var fact =
-                    "There is no %s yet, so this looks at what any server needs.".formatted(file);
-            var remedy = "Write it as " + Manual.page("install.md") + " shows, and ask again.";
+                    "%s does not exist, so only the general server requirements are checked.".formatted(file);
+            var remedy = "Create it as described in " + Manual.page("install.md") + ", then try again.";
             return defaults(
                     isNamed
-                            ? Finding.bad(ABOUT, fact, "Name a file that is there.")
+                            ? Finding.bad(ABOUT, fact, "Specify an existing file.")
                             : Finding.unknown(ABOUT, fact, remedy));
         }
         if (!Files.isReadable(file)) {
             return defaults(
                     Finding.unknown(
                             ABOUT,
-                            "%s cannot be read by you, so this looks at what any server needs."
+                            "You cannot read %s, so only the general server requirements are checked."
                                     .formatted(file),
-                            "Ask as root."));
+                            "Run as root."));
         }
         try {
             var settings = NodeSettings.load(file);
@@ -82,12 +82,12 @@ record Plan(
             findings.add(
                     Finding.bad(
                             ABOUT,
-                            "No node starts with %s, %s%s"
+                            "Error in %s, %s%s"
                                     .formatted(file, mistake, mistake.endsWith("?") ? "" : "."),
                             findings.isEmpty()
-                                    ? "Correct it: "
+                                    ? "Fix the file (see "
                                             + Manual.page("configuration.md")
-                                            + " says how. Until then this looks at what any server needs."
+                                            + "). Until then, the node cannot start and only the general server requirements are checked."
                                     : ""));
         }
         return findings.toArray(Finding[]::new);
@@ -95,16 +95,16 @@ record Plan(
 
     private static List<Finding> good(Path file, NodeSettings settings) {
         var findings = new ArrayList<Finding>();
-        findings.add(Finding.good(ABOUT, "%s can be used.".formatted(file)));
+        findings.add(Finding.good(ABOUT, "%s is valid.".formatted(file)));
         settings.fenceAgents()
                 .forNobody()
                 .forEach(name ->
                         findings.add(
                                 Finding.poor(
                                         ABOUT,
-                                        "belay.fencing.agents has one for %s, which is none of the nodes."
+                                        "belay.fencing.agents has an entry for unknown node %s."
                                                 .formatted(name),
-                                        "Correct its name, or remove it.")));
+                                        "Correct the name or remove the entry.")));
         return findings;
     }
 

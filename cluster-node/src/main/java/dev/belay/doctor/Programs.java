@@ -62,7 +62,7 @@ final class Programs implements Check {
                             lack.part(),
                             lack.fact(),
                             isFetched
-                                    ? "Let Belay get it: belay node --help. If it cannot: "
+                                    ? "To have Belay fetch it, run: belay node --help. If that fails: "
                                             + lack.remedy()
                                     : lack.remedy()));
         }
@@ -70,8 +70,8 @@ final class Programs implements Check {
                 ? List.of(
                         Finding.good(
                                 ABOUT,
-                                running.map("All are there; the node here has QEMU %s."::formatted)
-                                        .orElse("All are there, and QEMU is new enough.")))
+                                running.map("All required programs are installed. The local node uses QEMU %s."::formatted)
+                                        .orElse("All required programs are installed, and the QEMU version is supported.")))
                 : findings;
     }
 }

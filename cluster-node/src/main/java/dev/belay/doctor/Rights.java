@@ -46,7 +46,7 @@ record Rights(long user, long capabilities) {
         var capabilities = CAPABILITIES.matcher(status);
         if (!user.find() || !capabilities.find()) {
             throw new IllegalArgumentException(
-                    "Expected a user and capabilities in %s, but found none".formatted(STATUS));
+                    "No user ID or capabilities found in %s".formatted(STATUS));
         }
         return new Rights(
                 Long.parseLong(user.group(1)), Long.parseUnsignedLong(capabilities.group(1), 16));
@@ -72,8 +72,8 @@ record Rights(long user, long capabilities) {
         if (!isRoot()) {
             return Finding.bad(
                     "rights",
-                    "You are not root: a server's node that you start could run no VMs, and this sees less.",
-                    "Ask as root: sudo belay doctor");
+                    "Not running as root. Some checks are limited, and a node started by this user cannot run VMs.",
+                    "Run as root: sudo belay doctor");
         }
         var missing =
                 NEEDED.entrySet().stream()
@@ -81,11 +81,11 @@ record Rights(long user, long capabilities) {
                         .map(Map.Entry::getValue)
                         .collect(Collectors.joining(", "));
         return missing.isEmpty()
-                ? Finding.good("rights", "You are root, and may do what a server's node does.")
+                ? Finding.good("rights", "Running as root with all required capabilities.")
                 : Finding.bad(
                         "rights",
-                        "You are root, but may not do all that a server's node does: %s is missing."
+                        "Running as root, but required capabilities are missing: %s."
                                 .formatted(missing),
-                        "Run Belay on the machine itself and not in a container, or give the container these rights.");
+                        "Run Belay directly on the host, or grant the container these capabilities.");
     }
 }

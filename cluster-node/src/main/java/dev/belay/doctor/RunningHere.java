@@ -117,12 +117,12 @@ final class RunningHere implements Check {
         } catch (ConnectException _) {
             return new Said.Nothing();
         } catch (JsonProcessingException _) {
-            return new Said.Nonsense("what it says is no JSON");
+            return new Said.Nonsense("the response is not JSON");
         } catch (IOException e) {
             return new Said.Nonsense(String.valueOf(e.getMessage()));
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
-            return new Said.Nonsense("it takes too long");
+            return new Said.Nonsense("the request timed out");
         }
     }
 
@@ -138,21 +138,21 @@ final class RunningHere implements Check {
                     List.of(
                             Finding.unknown(
                                     ABOUT,
-                                    "None runs here now.",
-                                    "Start it: systemctl start belay-node. If it ends again, journalctl -u belay-node says why."));
+                                    "No node is running on this machine.",
+                                    "Start it: systemctl start belay-node. If it exits again, check journalctl -u belay-node."));
             case Said.Guarded _ ->
                     List.of(
                             Finding.unknown(
                                     ABOUT,
-                                    "It answers only those who have its token, or trust its certificate, and was not asked.",
-                                    "Ask it yourself: belay server list --api <url> --token-file <file> --ca-file <file>"));
+                                    "Not checked, because the API requires a token or a trusted certificate.",
+                                    "Check it manually: belay server list --api <url> --token-file <file> --ca-file <file>"));
             case Said.Nonsense nonsense ->
                     List.of(
                             Finding.bad(
                                     ABOUT,
-                                    "It does not answer as a node does: %s."
+                                    "No valid response from the API: %s."
                                             .formatted(nonsense.why()),
-                                    "Look what it says: journalctl -u belay-node"));
+                                    "Check the log: journalctl -u belay-node"));
             case Said.Answer answer -> judge(answer);
         };
     }
@@ -172,25 +172,25 @@ final class RunningHere implements Check {
         if (!ready.path("ready").asBoolean()) {
             return Finding.bad(
                     ABOUT,
-                    "It runs and is not ready: %s."
-                            .formatted(ready.path("why").asText("it does not say why")),
-                    ready.path("hint").asText("Wait, and ask again."));
+                    "Running, but not ready: %s."
+                            .formatted(ready.path("why").asText("no reason given")),
+                    ready.path("hint").asText("Wait and try again."));
         }
         var disarmed = ready.path("disarmed").textValue();
         return disarmed == null
-                ? Finding.good(ABOUT, "It runs and is ready.")
+                ? Finding.good(ABOUT, "Running and ready.")
                 : Finding.poor(
                         ABOUT,
-                        "It runs, and no VM moves by itself: %s.".formatted(disarmed),
-                        "When you are done: belay arm");
+                        "Running, but VMs will not fail over: %s.".formatted(disarmed),
+                        "To re-enable automatic failover: belay arm");
     }
 
     private static Finding clock(JsonNode node) {
         long ahead = node.path("clockAheadSeconds").asLong();
         return Finding.poor(
                 "clock of " + node.path("name").asText(),
-                "It is %d s %s this machine's."
+                "%d s %s this machine's clock."
                         .formatted(Math.abs(ahead), ahead < 0 ? "behind" : "ahead of"),
-                "Let NTP set the clocks of both.");
+                "Enable NTP on both machines.");
     }
 }

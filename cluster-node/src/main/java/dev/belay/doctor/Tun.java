@@ -21,10 +21,10 @@ final class Tun implements Check {
 
     static Finding judge(boolean isThere) {
         return isThere
-                ? Finding.good(ABOUT, "VMs can get network cards (/dev/net/tun).")
+                ? Finding.good(ABOUT, "/dev/net/tun is available for VM networking.")
                 : Finding.bad(
                         ABOUT,
-                        "There is no /dev/net/tun, so no VM gets a network card.",
-                        "Load its module: modprobe tun. In a container, pass the device on to it.");
+                        "/dev/net/tun is missing, so VMs cannot have NICs.",
+                        "Load the module: modprobe tun. In a container, pass the device through.");
     }
 }

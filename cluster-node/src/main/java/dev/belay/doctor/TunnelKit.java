@@ -29,30 +29,30 @@ final class TunnelKit implements Check {
                 : List.of(
                         Finding.unknown(
                                 ABOUT,
-                                "Only root sees whether nodes can speak encrypted here.",
-                                "Ask as root."));
+                                "Checking for WireGuard support requires root.",
+                                "Run as root."));
     }
 
     static Finding judge(WireGuard here) {
         return switch (here.engine()) {
             case KERNEL ->
                     Finding.good(
-                            ABOUT, "The kernel encrypts what nodes say to each other (WireGuard).");
+                            ABOUT, "The kernel supports WireGuard for encrypting cluster traffic.");
             case PROGRAM ->
                     Finding.poor(
                             ABOUT,
-                            "Nodes can speak encrypted, but %s: wireguard-go does it, and takes several times the processor time for each write to a mirrored disk, and for each checkpoint of a VM in lockstep."
+                            "Encryption falls back to wireguard-go because %s. This takes several times as much CPU time for each mirrored disk write and each lockstep checkpoint."
                                     .formatted(here.why()),
-                            "Use a kernel with WireGuard: Linux 5.6 or newer has it as a module.");
+                            "Use a kernel with WireGuard. Linux 5.6 and newer include the module.");
             case UNKNOWN ->
                     Finding.unknown(
                             ABOUT,
                             "The WireGuard probe failed: %s.".formatted(here.why()),
-                            "Run modprobe wireguard, and try again.");
+                            "Run modprobe wireguard and try again.");
             case NONE ->
                     Finding.poor(
                             ABOUT,
-                            "Nodes speak readably to each other here, as %s.".formatted(here.why()),
+                            "Cluster traffic cannot be encrypted because %s.".formatted(here.why()),
                             here.remedy().orElse(""));
         };
     }

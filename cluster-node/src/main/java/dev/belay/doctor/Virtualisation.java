@@ -54,8 +54,8 @@ final class Virtualisation implements Check {
                 ? Optional.of(
                         Finding.poor(
                                 "machine",
-                                "It is a VM itself. If its host pauses it, for a snapshot with its memory say, it counts as lost, and its VMs start elsewhere.",
-                                "Never suspend it, and leave the memory out of its snapshots."))
+                                "This machine is itself a VM. If its host pauses it, for example for a memory snapshot, it is considered down and its VMs fail over.",
+                                "Never suspend this machine, and exclude memory from its snapshots."))
                 : Optional.empty();
     }
 
@@ -72,38 +72,38 @@ final class Virtualisation implements Check {
 
     static Finding judge(Seen seen, Optional<String> onlyWithKvm) {
         if (seen.works()) {
-            return Finding.good(ABOUT, "The processor runs VMs itself (KVM).");
+            return Finding.good(ABOUT, "Hardware virtualization (KVM) is available.");
         }
         if (seen.isThere() && !seen.isRoot()) {
-            return Finding.unknown(ABOUT, "You may not open /dev/kvm.", "Ask as root.");
+            return Finding.unknown(ABOUT, "You do not have permission to open /dev/kvm.", "Run as root.");
         }
         var fact =
                 "%s, so %s."
                         .formatted(
                                 cause(seen),
                                 onlyWithKvm
-                                        .map("no VM starts, because of %s"::formatted)
+                                        .map("VMs cannot start with %s"::formatted)
                                         .orElse(
-                                                "VMs are emulated: they work, but are many times slower"));
+                                                "VMs run under emulation, which is many times slower"));
         return new Finding(
                 ABOUT,
                 onlyWithKvm.isPresent() ? Finding.Verdict.BAD : Finding.Verdict.POOR,
                 fact,
                 remedy(seen.flags())
-                        + onlyWithKvm.map(_ -> " Or leave that setting out.").orElse(""));
+                        + onlyWithKvm.map(_ -> " Alternatively, remove that setting.").orElse(""));
     }
 
     private static String cause(Seen seen) {
-        return seen.isThere() ? "KVM does not work behind /dev/kvm" : "There is no /dev/kvm";
+        return seen.isThere() ? "/dev/kvm exists but KVM does not work" : "/dev/kvm is missing";
     }
 
     private static String remedy(Set<String> flags) {
         if (flags.contains("vmx") || flags.contains("svm")) {
-            return "Load its module: modprobe %s. If that is refused, switch on virtualisation in the BIOS."
+            return "Load the module: modprobe %s. If that fails, enable virtualization in the BIOS."
                     .formatted(flags.contains("vmx") ? "kvm_intel" : "kvm_amd");
         }
         return flags.contains(IN_A_VM)
-                ? "This machine is a VM itself: switch on nested virtualisation for it on its host."
-                : "Switch on virtualisation in the BIOS (Intel VT-x, AMD SVM).";
+                ? "This machine is itself a VM. Enable nested virtualization on its host."
+                : "Enable virtualization in the BIOS (Intel VT-x, AMD SVM).";
     }
 }

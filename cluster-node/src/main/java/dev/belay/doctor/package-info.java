@@ -1,6 +1,6 @@
 /**
- * What a machine lacks or has wrong, and how to mend it. Each check looks, and leaves it to a pure
- * function to judge; none changes anything.
+ * The read-only checks behind {@code belay doctor}. Each check gathers facts about the machine and
+ * passes them to a pure function, which returns findings and remedies.
  */
 @NullMarked
 package dev.belay.doctor;

@@ -45,10 +45,10 @@ public final class DriveSensor implements Sensor {
     public List<Component> look() {
         var found = json("--scan");
         if (!found.path("smartctl").isObject()) {
-            return List.of(unknown("", "smartctl is not installed here, or does not work"));
+            return List.of(unknown("", "smartctl is not installed or not working"));
         }
         var drives = found.path("devices").valueStream().map(this::look).toList();
-        return drives.isEmpty() ? List.of(unknown("", "no drive tells (SMART)")) : drives;
+        return drives.isEmpty() ? List.of(unknown("", "no drive reports SMART data")) : drives;
     }
 
     private Component look(JsonNode drive) {
@@ -63,13 +63,13 @@ public final class DriveSensor implements Sensor {
     static Component read(String name, JsonNode told) {
         var passed = told.path("smart_status").path("passed");
         if (!passed.isBoolean()) {
-            return unknown(name, "it does not tell how it is (SMART)");
+            return unknown(name, "SMART status is unavailable");
         }
         int warnings =
                 told.path("nvme_smart_health_information_log").path("critical_warning").asInt();
         if (!passed.asBoolean() && warnings != WARM) {
             return new Component(
-                    Kind.DRIVE, name, Health.FAILED, "it says that it is failing (SMART)");
+                    Kind.DRIVE, name, Health.FAILED, "SMART reports that the drive is failing");
         }
         long unreadable =
                 told.path("ata_smart_attributes")
@@ -84,7 +84,7 @@ public final class DriveSensor implements Sensor {
                         Kind.DRIVE,
                         name,
                         Health.DEGRADED,
-                        "sectors that it cannot read: " + unreadable)
+                        "unreadable sectors: " + unreadable)
                 : new Component(Kind.DRIVE, name, Health.HEALTHY, "");
     }
 

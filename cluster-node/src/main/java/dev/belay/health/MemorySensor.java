@@ -52,7 +52,7 @@ public final class MemorySensor implements Sensor {
                                 Kind.MEMORY,
                                 "",
                                 Health.UNKNOWN,
-                                "the kernel counts no memory errors here (EDAC)"))
+                                "the kernel provides no memory error counters (EDAC)"))
                 : seen;
     }
 
@@ -62,14 +62,14 @@ public final class MemorySensor implements Sensor {
         var lost = KernelFiles.number(controller.resolve("ue_count"));
         if (corrected.isEmpty() || lost.isEmpty()) {
             return new Component(
-                    Kind.MEMORY, name, Health.UNKNOWN, "its errors cannot be read (EDAC)");
+                    Kind.MEMORY, name, Health.UNKNOWN, "the error counters cannot be read (EDAC)");
         }
         if (lost.get() > 0) {
             return new Component(
                     Kind.MEMORY,
                     name,
                     Health.FAILED,
-                    "errors that could not be corrected since it booted: " + lost.get());
+                    "uncorrectable errors since boot: " + lost.get());
         }
         long today = today(name, corrected.get());
         return today > USUAL
@@ -77,7 +77,7 @@ public final class MemorySensor implements Sensor {
                         Kind.MEMORY,
                         name,
                         Health.DEGRADED,
-                        "errors that were corrected within a day: " + today)
+                        "corrected errors in the last 24 hours: " + today)
                 : new Component(Kind.MEMORY, name, Health.HEALTHY, "");
     }
 

@@ -47,14 +47,14 @@ public final class PressureSensor implements Sensor {
         var share = KernelFiles.text(folder.resolve(what)).flatMap(PressureSensor::share);
         if (share.isEmpty()) {
             return new Component(
-                    Kind.PRESSURE, what, Health.UNKNOWN, "the kernel does not tell it (PSI)");
+                    Kind.PRESSURE, what, Health.UNKNOWN, "the kernel provides no pressure stall information (PSI)");
         }
         return share.get() >= EXTREME
                 ? new Component(
                         Kind.PRESSURE,
                         what,
                         Health.DEGRADED,
-                        "all work waited for it for %.0f %% of the last five minutes"
+                        "all tasks were stalled for %.0f%% of the last five minutes"
                                 .formatted(share.get()))
                 : new Component(Kind.PRESSURE, what, Health.HEALTHY, "");
     }

@@ -67,7 +67,7 @@ public final class TemperatureSensor implements Sensor {
                                 Kind.TEMPERATURE,
                                 "",
                                 Health.UNKNOWN,
-                                "the kernel tells no temperatures here (hwmon)"))
+                                "the kernel provides no temperature readings (hwmon)"))
                 : seen;
     }
 
@@ -82,7 +82,7 @@ public final class TemperatureSensor implements Sensor {
                                 Kind.TEMPERATURE,
                                 name,
                                 Health.UNKNOWN,
-                                "it tells no temperature, or no limit"));
+                                "the sensor reports no temperature or no limit"));
     }
 
     private static Optional<Component> look(Path chip, String name, Path input) {
@@ -114,7 +114,7 @@ public final class TemperatureSensor implements Sensor {
                 Kind.TEMPERATURE,
                 name,
                 health,
-                "it has %d °C, and %d are %s".formatted(now / 1000, limit / 1000, what));
+                "the temperature is %d °C (%d °C is %s)".formatted(now / 1000, limit / 1000, what));
     }
 
     private static Optional<Long> limit(Path file) {

@@ -1,4 +1,4 @@
-/** Sensors: how the parts of this server are, as its kernel and its drives say. */
+/** Sensors that read hardware health from the kernel and from SMART. */
 @NullMarked
 package dev.belay.health;
 

@@ -1,4 +1,4 @@
-/** The versions of Belay that packages have put beside each other on this machine. */
+/** Manages the Belay versions installed side by side on this machine. */
 @NullMarked
 package dev.belay.installed;
 

@@ -57,7 +57,7 @@ final class KernelCall {
         } catch (IOException | RuntimeException | Error e) {
             throw e;
         } catch (Throwable e) {
-            throw new IllegalStateException("the kernel could not be called", e);
+            throw new IllegalStateException("cannot invoke system call", e);
         }
     }
 

@@ -70,7 +70,7 @@ public final class KernelSocket implements AutoCloseable {
     /** Nothing came for as long as {@link #waitFor} allows. */
     public static final class NothingHeard extends IOException {
         private NothingHeard() {
-            super("the kernel said nothing in time");
+            super("timed out waiting for the kernel");
         }
     }
 
@@ -218,7 +218,7 @@ public final class KernelSocket implements AutoCloseable {
             throw new NothingHeard();
         }
         if (result < 0) {
-            throw new IOException(call + " to the kernel failed: error " + KernelCall.error(state));
+            throw new IOException(call + " system call failed: error " + KernelCall.error(state));
         }
         return result;
     }

@@ -1,4 +1,4 @@
-/** What only the kernel can do, and Java does not ask it for. */
+/** Bindings for Linux system calls that Java does not expose. */
 @NullMarked
 package dev.belay.kernel;
 

@@ -76,7 +76,7 @@ final class AlertKeeper {
                                         way,
                                         () ->
                                                 trial(
-                                                        "Sending by %s from %s had failed, and works again."
+                                                        "Alert delivery by %s from %s is working again."
                                                                 .formatted(way.name(), self)),
                                         System::nanoTime))
                         .toList();
@@ -113,7 +113,7 @@ final class AlertKeeper {
         channels.forEach(channel ->
                 threads.add(new EachSecond("alert-channel", "send alerts", channel::work)));
         if (!channels.isEmpty()) {
-            threads.add(new EachSecond("alerts", "see whom to alert", this::look));
+            threads.add(new EachSecond("alerts", "evaluate alerts", this::look));
         }
     }
 
@@ -198,7 +198,7 @@ final class AlertKeeper {
                 Kind.ALERTS,
                 "Alert delivery by %s is failing on %s".formatted(failure.way(), self),
                 "Belay keeps retrying. Last error: " + AlertText.line(failure.fault()),
-                "Fix the receiver, or belay.alerts in belay.conf. Then, on %s: belay alert test"
+                "Fix the receiver or the belay.alerts settings in belay.conf. Then run on %s: belay alert test"
                         .formatted(self));
     }
 
@@ -226,7 +226,7 @@ final class AlertKeeper {
 
     /** Tries all channels at the same time, and waits for the results. */
     List<Delivery> test() {
-        var alert = trial("Somebody asked for it on %s. Nothing is wrong.".formatted(self));
+        var alert = trial("This test was requested on %s. No action is needed.".formatted(self));
         var tries =
                 channels.stream()
                         .map(channel ->
@@ -245,7 +245,7 @@ final class AlertKeeper {
                         Kind.ACCESS,
                         Urgency.NONE,
                         Optional.of(now),
-                        "A test of Belay's alerts",
+                        "Belay test alert",
                         why,
                         "",
                         List.of(),

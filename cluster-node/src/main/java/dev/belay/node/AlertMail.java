@@ -105,7 +105,7 @@ final class AlertMail {
         } catch (ExecutionException | TimeoutException _) {
             return failed(
                     to,
-                    "the address of the mail server %s cannot be found"
+                    "cannot resolve mail server %s"
                             .formatted(account.server()));
         }
         // An interrupt closes the connection for which a virtual thread waits, however often the
@@ -122,7 +122,7 @@ final class AlertMail {
         } catch (TimeoutException _) {
             return failed(
                     to,
-                    "%s port %d took longer than %d s"
+                    "%s port %d timed out after %d s"
                             .formatted(account.server(), account.port(), limit.toSeconds()));
         } finally {
             if (!answer.isDone()) {
@@ -174,14 +174,14 @@ final class AlertMail {
             var file = account.passwordFile();
             if (Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ)) {
                 LOG.warn(
-                        "every user of this machine can read the password in {}: chmod o-r {}",
+                        "password file {} is world-readable; run: chmod o-r {}",
                         file,
                         file);
             }
             return Files.readString(file).strip();
         } catch (IOException e) {
             throw new IOException(
-                    "Expected a password in %s (belay.alerts.mail.password-file), but it cannot be read: %s"
+                    "Cannot read password file %s (belay.alerts.mail.password-file): %s"
                             .formatted(account.passwordFile(), e.getClass().getSimpleName()));
         }
     }

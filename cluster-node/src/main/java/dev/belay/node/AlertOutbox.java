@@ -119,7 +119,7 @@ final class AlertOutbox implements AlertChannel {
         } else {
             if (!failure.equals(Optional.of(delivery))) {
                 LOG.warn(
-                        "cannot send the alert '{}' by {}, and will retry: {}",
+                        "cannot send alert '{}' by {}, will retry: {}",
                         alert.title(),
                         way.name(),
                         delivery.fault());
@@ -153,7 +153,7 @@ final class AlertOutbox implements AlertChannel {
 
     /** Counts the channel as failing until a message gets through. */
     synchronized void suspect() {
-        failure = Optional.of(Delivery.failed(way.name(), "it failed before this node restarted"));
+        failure = Optional.of(Delivery.failed(way.name(), "delivery failed before this node restarted"));
         retryAt = nanos.getAsLong();
     }
 }

@@ -86,7 +86,7 @@ record AlertWays(String command, Webhook webhook, Optional<AlertMail> mail) {
             return Delivery.failed(name, String.valueOf(e));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            return Delivery.failed(name, "it was interrupted");
+            return Delivery.failed(name, "interrupted");
         }
     }
 
@@ -107,14 +107,14 @@ record AlertWays(String command, Webhook webhook, Optional<AlertMail> mail) {
         if (!process.waitFor(LIMIT.toMillis(), TimeUnit.MILLISECONDS)) {
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             process.destroyForcibly();
-            return "it took longer than %d s".formatted(LIMIT.toSeconds());
+            return "timed out after %d s".formatted(LIMIT.toSeconds());
         }
         if (process.exitValue() == 0) {
             return "";
         }
         // Its last words may still be on their way; a child of it may never end them.
         boolean _ = reader.join(LAST_WORDS);
-        return "it ended with status %d. %s".formatted(process.exitValue(), said).strip();
+        return "exited with status %d. %s".formatted(process.exitValue(), said).strip();
     }
 
     private static void read(Process process, StringBuffer said) {

@@ -78,6 +78,6 @@ final class Arrival implements AutoCloseable {
         }
         return knowsAll
                 ? Optional.empty()
-                : Optional.of("it still reads what happened while it was away");
+                : Optional.of("still catching up on the cluster log");
     }
 }

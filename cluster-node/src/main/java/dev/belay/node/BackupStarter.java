@@ -70,7 +70,7 @@ record BackupStarter(
                         .or(() -> BackupOrder.refusal(spec))
                         .or(() -> Optional.of(WholeCopies.why(vm)).filter(_ -> copies.isEmpty()))
                         .or(() ->
-                                Optional.of("This node is still reading the journal; wait a moment")
+                                Optional.of("This node is still catching up on the cluster log. Try again in a moment")
                                         .filter(_ -> known.isEmpty()));
         if (refusal.isPresent()) {
             return CompletableFuture.completedFuture(
@@ -115,7 +115,7 @@ record BackupStarter(
                 .exceptionally(_ ->
                         new Outcome.Refused<>(
                                 Reason.CONFLICT,
-                                "no answer in time; check that the server is up and that the backup storage responds"))
+                                "the request timed out; check that the server is up and the backup storage is responding"))
                 .thenCompose(answer ->
                         switch (answer) {
                             case Outcome.Done<GuestStreams>(var steps) ->
@@ -183,13 +183,13 @@ record BackupStarter(
     }
 
     private static ByteString unrecorded(StoredBackup backup, Throwable failure) {
-        LOG.warn("The journal may lack the backup {}", backup.folder(), failure);
+        LOG.warn("backup {} may not be recorded in the cluster log", backup.folder(), failure);
         return ByteString.fromArray(
                 StepNews.line(
                         Map.of(
                                 "done",
                                 false,
                                 "warning",
-                                "the backup is complete, but the cluster may not have recorded it, so the next one may not notice a missing mount")));
+                                "the backup is complete, but the cluster may not have recorded it, so the next backup may not detect a missing mount")));
     }
 }

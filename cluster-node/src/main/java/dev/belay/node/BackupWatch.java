@@ -68,7 +68,7 @@ final class BackupWatch {
                 case Outcome.Done<GuestStreams>(var news) -> listen(news);
             };
         } catch (ExecutionException | JsonProcessingException e) {
-            return failed("The server that made it does not answer any more");
+            return failed("The server running the backup stopped responding");
         }
     }
 
@@ -93,7 +93,7 @@ final class BackupWatch {
                 var line = next.get(LOOK.toMillis(), TimeUnit.MILLISECONDS);
                 var end =
                         line.isEmpty()
-                                ? failed("The server that made it is gone")
+                                ? failed("Lost the connection to the server running the backup")
                                 : heard(StoredJson.MAPPER.readTree(line.get().utf8String()));
                 if (end.isPresent()) {
                     return end;
@@ -102,7 +102,7 @@ final class BackupWatch {
             } catch (TimeoutException _) {
                 if (clock.instant().isAfter(advanced.plus(STANDS_STILL))) {
                     return failed(
-                            "It got no further for an hour: see whether its folder can be written");
+                            "No progress for an hour. Check that the backup directory is writable");
                 }
             }
         }

@@ -183,7 +183,7 @@ final class ClusterAdmin implements Admin {
                                         ? ask(vm, request, by)
                                         : CompletableFuture.completedFuture(
                                                 new Outcome.Refused<>(
-                                                        Reason.NOT_FOUND, "There is no such VM")));
+                                                        Reason.NOT_FOUND, "No such VM")));
     }
 
     /** Older nodes would not understand who made a request. */
@@ -387,7 +387,7 @@ final class ClusterAdmin implements Admin {
                                 look.isPresent()
                                         ? Optional.empty()
                                         : Optional.of(
-                                                "%s is a witness, which keeps no images. Ask a server that has the file"
+                                                "%s is a witness and does not store images. Send the request to a server that has the file"
                                                         .formatted(directory.self())));
         if (refusal.isPresent()) {
             return CompletableFuture.completedFuture(
@@ -415,7 +415,7 @@ final class ClusterAdmin implements Admin {
                     : Optional.empty();
         } catch (CompletionException e) {
             throw new HypervisorException(
-                    "Whether the cluster has it now is not known, as it does not answer. Look before you repeat this: belay image list",
+                    "The cluster did not respond, so the image may or may not have been added. Check before you retry: belay image list",
                     false);
         }
     }
@@ -447,7 +447,7 @@ final class ClusterAdmin implements Admin {
     public Optional<String> staysFor(ServerName name) {
         if (journal.isOnlyVoter(name.value())) {
             return Optional.of(
-                    "%s alone has a vote, so nobody else has the journal. Let a third node join first, a witness say, and wait until it votes: belay server add"
+                    "%s is the only voting node and has the only copy of the cluster log. First add a third node, such as a witness, and wait until it becomes a voter: belay server add"
                             .formatted(name));
         }
         var missing = directory.missingVoters(this::isReachable);
@@ -456,7 +456,7 @@ final class ClusterAdmin implements Admin {
                 && directory.node(name).filter(NodeDirectory.Node::voter).isPresent()) {
             // Those that would vote then could be too few to take this node's vote away.
             return Optional.of(
-                    "%s has to go on voting while %s is missing. Bring that one back, or remove or replace it first"
+                    "%s is needed for quorum while %s is unreachable. Bring the unreachable node back, or remove or replace it first"
                             .formatted(name, missing.getFirst()));
         }
         var onlyThere =
@@ -468,7 +468,7 @@ final class ClusterAdmin implements Admin {
         return onlyThere.isEmpty()
                 ? runsOn(name)
                 : Optional.of(
-                        "Only %s has the newest disks of %s. Start it, or delete these VMs first: belay vm delete <name>"
+                        "Only %s has up-to-date disks for %s. Start the server, or delete these VMs first: belay vm delete <name>"
                                 .formatted(name, String.join(", ", onlyThere)));
     }
 
@@ -480,11 +480,11 @@ final class ClusterAdmin implements Admin {
                     Optional.empty();
             case ServerState.Live _ when isReachable(name) ->
                     Optional.of(
-                            "%1$s may run VMs. Empty it first: belay server maintenance %1$s"
+                            "%1$s may be running VMs. Evacuate it first: belay server maintenance %1$s"
                                     .formatted(name));
             case ServerState.Live _, ServerState.Doubted _, ServerState.Fencing _ ->
                     Optional.of(
-                            "%s does not answer, and is not fenced yet, so VMs may run there. See: belay server list"
+                            "%s is not responding and has not been fenced yet, so it may still be running VMs. See: belay server list"
                                     .formatted(name));
         };
     }
@@ -548,7 +548,7 @@ final class ClusterAdmin implements Admin {
                 .exceptionally(_ ->
                         new Fitness(
                                 List.of(
-                                        "it did not answer within %d s"
+                                        "no response within %d s"
                                                 .formatted(CHECK_TIMEOUT.toSeconds())),
                                 List.of(),
                                 Map.of()))
@@ -767,7 +767,7 @@ final class ClusterAdmin implements Admin {
                 .orElseGet(() ->
                         CompletableFuture.completedFuture(
                                 new Outcome.Refused<>(
-                                        Reason.CONFLICT, "VM '%s' does not run".formatted(name))));
+                                        Reason.CONFLICT, "VM '%s' is not running".formatted(name))));
     }
 
     @Override
@@ -786,7 +786,7 @@ final class ClusterAdmin implements Admin {
                                         CompletableFuture.completedFuture(
                                                 new Outcome.Refused<>(
                                                         Reason.CONFLICT,
-                                                        "the server is unreachable; bring it back")));
+                                                        "the server is unreachable; bring it back online")));
         return new BackupStarter(this, model.backupHistory(), versions::refusal, servers, system)
                 .start(vm, order, options);
     }
@@ -931,7 +931,7 @@ final class ClusterAdmin implements Admin {
         }
         if (journal.leader().isEmpty()) {
             return Optional.of(
-                    "the journal has no leader: fewer than a majority of the voters are up and connected");
+                    "no quorum: a majority of the voting nodes must be up and connected");
         }
         var missing = arrival.missing();
         if (missing.isPresent()) {

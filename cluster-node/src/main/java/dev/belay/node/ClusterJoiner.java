@@ -96,7 +96,7 @@ final class ClusterJoiner {
                                 formation.newestGeneration(),
                                 Duration.ofNanos(System.nanoTime()))) {
                     LOG.info(
-                            "no member of cluster generation {} answers; registering again",
+                            "no member of cluster generation {} is responding; registering again",
                             formation.newestGeneration());
                     run = UUID.randomUUID();
                     register();
@@ -111,7 +111,7 @@ final class ClusterJoiner {
                             .toCompletableFuture()
                             .get(5, TimeUnit.SECONDS));
             awaitGeneration();
-            LOG.info("member of the cluster, generation {}", generation);
+            LOG.info("joined the cluster, generation {}", generation);
             watchGeneration();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -143,14 +143,14 @@ final class ClusterJoiner {
             switch (answer) {
                 case ClusterFormation.Answer.Granted(var granted) -> {
                     LOG.info(
-                            "found no running cluster, and the journal gave leave to found generation {}",
+                            "no running cluster found; forming generation {}",
                             granted);
                     generation = granted;
                     Cluster.get(system).manager().tell(new Join(address(directory.selfNode())));
                     awaitMembership(FOUNDING);
                 }
                 case ClusterFormation.Answer.Refused(var why) ->
-                        say("not in a cluster yet, and may not found one: " + why);
+                        say("not in a cluster yet and cannot form one: " + why);
             }
         } catch (ExecutionException | TimeoutException _) {
             say(forWhom());
@@ -171,7 +171,7 @@ final class ClusterJoiner {
                         .filter(NodeDirectory.Node::voter)
                         .map(node -> node.name().value())
                         .toList();
-        return "this node waits until %d of the voting nodes (%s) run and hear each other"
+        return "waiting for quorum: %d of the voting nodes (%s) must be up and connected"
                 .formatted(voters.size() / 2 + 1, String.join(", ", voters));
     }
 
@@ -196,7 +196,7 @@ final class ClusterJoiner {
             Thread.sleep(1000);
             if (formation.newestGeneration() > generation) {
                 LOG.error(
-                        "the journal knows cluster generation {}, this node is in generation {}: leaving to join anew",
+                        "cluster generation {} has superseded this node's generation {}; restarting to rejoin",
                         formation.newestGeneration(),
                         generation);
                 startAnew.run();
@@ -217,7 +217,7 @@ final class ClusterJoiner {
                         Duration.ofNanos(System.nanoTime()));
         if (isLeft) {
             LOG.error(
-                    "most voters work together, but are no members of this node's cluster: leaving to join theirs");
+                    "a majority of voters formed a cluster without this node; restarting to rejoin");
             startAnew.run();
         }
         return isLeft;
@@ -260,7 +260,7 @@ final class ClusterJoiner {
             } catch (InterruptedException e) {
                 throw e;
             } catch (Exception e) {
-                LOG.debug("the journal does not take it yet", e);
+                LOG.debug("cluster log is not accepting writes yet", e);
                 say(forWhom());
                 Thread.sleep(BETWEEN_TRIES);
             }

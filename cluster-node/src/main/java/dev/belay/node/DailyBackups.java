@@ -29,7 +29,7 @@ final class DailyBackups implements AutoCloseable {
     private final BooleanSupplier leads;
     private final ActorSystem<?> system;
     private final Clock clock;
-    private final EachSecond looks = new EachSecond("daily-backups", "make a backup", this::look);
+    private final EachSecond looks = new EachSecond("daily-backups", "run scheduled backups", this::look);
 
     /**
      * What came of the last backup, until this node has read that in the journal. Before that the
@@ -86,7 +86,7 @@ final class DailyBackups implements AutoCloseable {
         var began = clock.instant();
         var order =
                 BackupOrders.of(admin, vm.get().vm().spec(), daily.folder(), daily.keep(), began);
-        LOG.info("the daily backup of {} goes to {}", plan.vm(), order.folder());
+        LOG.info("starting daily backup of {} to {}", plan.vm(), order.folder());
         return new BackupWatch(system, clock, began, () -> isWanted(plan))
                 .follow(admin.backUp(vm.get(), order, BackupOptions.DAILY))
                 .map(tried -> new TellBackup(plan.vm(), plan.since(), tried));
@@ -101,7 +101,7 @@ final class DailyBackups implements AutoCloseable {
         try {
             var _ = admin.request(news, Optional.empty()).toCompletableFuture().get();
         } catch (ExecutionException e) {
-            LOG.info("nobody answered about the backup of {}: {}", news.vm(), e.toString());
+            LOG.info("cannot record the backup result for {}: {}", news.vm(), e.toString());
         }
     }
 }

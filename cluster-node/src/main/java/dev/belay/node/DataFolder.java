@@ -85,7 +85,7 @@ final class DataFolder {
 
     private static CannotStart unusable(Path folder, IOException e) {
         return new CannotStart(
-                "Expected to use the data folder %s, but cannot: %s"
+                "Cannot use data directory %s: %s"
                         .formatted(folder, e.getMessage()),
                 e);
     }
@@ -99,7 +99,7 @@ final class DataFolder {
                         StandardOpenOption.WRITE);
         if (channel.tryLock() == null) {
             throw new CannotStart(
-                    "Another process uses the data folder %s; stop it first, or give this node a folder of its own"
+                    "Data directory %s is in use by another process. Stop that process, or give this node its own directory"
                             .formatted(folder));
         }
         LOCKS.add(channel);
@@ -111,7 +111,7 @@ final class DataFolder {
         var owner = Files.exists(file) ? Files.readString(file).strip().split(" ")[0] : node;
         if (!owner.equals(node)) {
             throw new CannotStart(
-                    "The data folder %s is that of node '%s', but this node is '%s'. Give it its own folder, disk or volume"
+                    "Data directory %s belongs to node '%s', but this node is '%s'. Give each node its own directory, disk or volume"
                             .formatted(folder, owner, node));
         }
     }
@@ -120,7 +120,7 @@ final class DataFolder {
         var needed = NeededVersion.read(folder);
         if (needed.version() > ClusterVersion.NEWEST) {
             throw new CannotStart(
-                    "This cluster needs Belay %s or a newer one, and this is Belay %s. Install that on this node. Nothing was started or changed"
+                    "This cluster requires Belay %s or newer, but this node has Belay %s. Install the required version. Nothing was started or changed"
                             .formatted(needed.release(), Build.own().release()));
         }
     }

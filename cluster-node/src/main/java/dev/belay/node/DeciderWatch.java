@@ -48,7 +48,7 @@ final class DeciderWatch implements AutoCloseable {
         this.wake = wake;
         this.looks =
                 new EachSecond(
-                        "decider-watch", "find somebody who decides about each VM", this::look);
+                        "decider-watch", "start VM coordinators", this::look);
     }
 
     void start() {

@@ -56,7 +56,7 @@ final class DrillKeeper implements AutoCloseable {
     private final IntFunction<Optional<String>> isTooOld;
     private final Clock clock;
     private final Map<ServerName, Watched> last = new ConcurrentHashMap<>();
-    private final EachSecond looks = new EachSecond("drills", "watch a drill", this::look);
+    private final EachSecond looks = new EachSecond("drills", "monitor drills", this::look);
     private boolean isWatching;
 
     /**
@@ -117,7 +117,7 @@ final class DrillKeeper implements AutoCloseable {
     Optional<String> refusal(ServerName server, boolean mayBeOff) {
         if (server.equals(directory.self())) {
             return Optional.of(
-                    "%s hears nobody during its drill, so it cannot watch it. Ask another node for it"
+                    "%s is isolated during its own drill and cannot monitor it. Start the drill from another node"
                             .formatted(server));
         }
         return isTooOld.apply(SINCE)
@@ -129,7 +129,7 @@ final class DrillKeeper implements AutoCloseable {
                         mayBeOff || !hasFenceAgent.test(server)
                                 ? Optional.empty()
                                 : Optional.of(
-                                        "The fence agent of %1$s may switch it off for real, and you would have to switch it on again. If that is all right: belay drill %1$s --switch-off"
+                                        "The fence agent may actually power off %1$s, and you would have to power it back on. To proceed anyway: belay drill %1$s --switch-off"
                                                 .formatted(server)));
     }
 
@@ -168,13 +168,13 @@ final class DrillKeeper implements AutoCloseable {
             ServerName server, Function<ActorRef<Consent>, DrillActor.Message> question) {
         return servers.ask(server, question)
                 .thenApply(Consent::refusal)
-                .exceptionally(_ -> Optional.of(server + " does not answer"));
+                .exceptionally(_ -> Optional.of(server + " is not responding"));
     }
 
     private Drill cutOff(ServerName server) {
         var seen = SeenCluster.by(admin);
         var drill = Drill.begin(forecast(server, seen), seen.vms(), clock.instant());
-        LOG.warn("a drill: {} is cut off now", server);
+        LOG.warn("drill started: isolating {}", server);
         servers.tell(server, new DrillActor.CutOff());
         last.put(server, new Watched(drill, System.nanoTime()));
         watch();
@@ -200,7 +200,7 @@ final class DrillKeeper implements AutoCloseable {
                                     watched.isAfter(DrillActor.LENGTH),
                                     watched.isAfter(DrillActor.LENGTH.plus(BACK_WITHIN)));
             if (drill.stage() != watched.drill().stage()) {
-                LOG.info("the drill of {}: {}", server, drill.sentence());
+                LOG.info("drill on {}: {}", server, drill.sentence());
             }
             return new Watched(drill, watched.began());
         });

@@ -56,7 +56,7 @@ final class EachSecond implements AutoCloseable {
             failedBefore = false;
         } catch (RuntimeException e) {
             if (!failedBefore) {
-                LOG.warn("cannot {}, and tries again each second", what, e);
+                LOG.warn("cannot {}; retrying every second", what, e);
             }
             failedBefore = true;
         }

@@ -58,7 +58,7 @@ final class EncryptionKeeper {
         this.model = model;
         this.journal = journal;
         this.tunnel = tunnel;
-        this.looks = new EachSecond("encryption-keeper", "follow the encryption", this::look);
+        this.looks = new EachSecond("encryption-keeper", "apply the encryption settings", this::look);
     }
 
     EachSecond looks() {
@@ -126,10 +126,10 @@ final class EncryptionKeeper {
                             .toCompletableFuture()
                             .get(ANSWER.toMillis(), TimeUnit.MILLISECONDS);
             if (reply instanceof Reply.Refused<Encryption> refused) {
-                LOG.error("this node does not speak encrypted: {}", refused.message());
+                LOG.error("cannot encrypt this node's cluster traffic: {}", refused.message());
             }
         } catch (ExecutionException | TimeoutException e) {
-            LOG.debug("nobody heard of this node's key yet: {}", e.toString());
+            LOG.debug("cannot publish this node's key yet: {}", e.toString());
         }
     }
 

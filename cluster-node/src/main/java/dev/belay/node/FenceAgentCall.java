@@ -34,10 +34,10 @@ record FenceAgentCall(String action, OptionalInt status, CompletableFuture<Strin
 
     String told() {
         if (status.isEmpty()) {
-            return "no answer to '%s' in time, killed".formatted(action);
+            return "'%s' timed out and was killed".formatted(action);
         }
         var all = allOutput();
-        return "'%s' ended with status %d: %s"
+        return "'%s' exited with status %d: %s"
                 .formatted(
                         action,
                         status.getAsInt(),

@@ -66,12 +66,12 @@ final class FenceAgentMetadata {
                 || said.filter(agent -> agent.name().equals(MESSENGER)).isPresent()) {
             return Optional.of(
                     program
-                            + " only leaves a message for the server, and says off before that is read. Expected an agent that cuts the power");
+                            + " only leaves a message for the server and reports 'off' before the server has read it. Use an agent that cuts the power");
         }
         return said.filter(Said::leavesServersRunning)
                 .map(_ ->
                         program
-                                + " has no action 'reboot', so it cuts only storage or a network port, and the server runs on. Expected an agent that cuts the power");
+                                + " has no 'reboot' action, so it only disconnects storage or a network port and leaves the server running. Use an agent that cuts the power");
     }
 
     /** Asks the program unless it has answered before. */

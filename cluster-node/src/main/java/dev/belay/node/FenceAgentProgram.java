@@ -60,7 +60,7 @@ final class FenceAgentProgram implements FenceAgent {
         }
         if (misdirected.contains(server)) {
             return CompletableFuture.completedFuture(
-                    new Result(false, agent.program() + " was seen to name another machine"));
+                    new Result(false, agent.program() + " is configured for the wrong machine"));
         }
         turns.beginOrder();
         var result = new CompletableFuture<Result>();
@@ -103,7 +103,7 @@ final class FenceAgentProgram implements FenceAgent {
                 // No agent answers an order so. Shells and Python do, when a program is broken, and
                 // the same answer to the next call would be taken for "off".
                 return new Result(
-                        false, "%s did not take the order: %s".formatted(program, off.told()));
+                        false, "%s rejected the command: %s".formatted(program, off.told()));
             }
             // Also after a failure: it may have taken longer than the agent waited.
             var status = call(agent, "status");
@@ -113,7 +113,7 @@ final class FenceAgentProgram implements FenceAgent {
                         "%s %s, then %s"
                                 .formatted(
                                         program,
-                                        off.answered(0) ? "said off" : "failed: " + off.told(),
+                                        off.answered(0) ? "accepted 'off'" : "failed: " + off.told(),
                                         status.told()));
             }
             var refusal = metadata.refusal(program, SHORT_LOOK);
@@ -123,14 +123,14 @@ final class FenceAgentProgram implements FenceAgent {
             return new Result(
                     true,
                     off.answered(0)
-                            ? program + " switched it off and confirmed that"
-                            : "%s confirmed that it is off, after %s"
+                            ? program + " powered the server off and confirmed it"
+                            : "%s confirmed that the server is off after %s"
                                     .formatted(program, off.told()));
         } catch (IOException e) {
             return new Result(false, "%s could not be run: %s".formatted(program, e.getMessage()));
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
-            return new Result(false, program + " was called off");
+            return new Result(false, program + " was canceled");
         }
     }
 

@@ -33,7 +33,7 @@ public final class FenceAgentReport {
         try (var out = Files.newBufferedWriter(file)) {
             lines.store(out, null);
         } catch (IOException e) {
-            LOG.debug("what fence agents said could not be kept", e);
+            LOG.debug("cannot save the fence agent report", e);
         }
     }
 
@@ -42,7 +42,7 @@ public final class FenceAgentReport {
         try {
             Files.deleteIfExists(file);
         } catch (IOException e) {
-            LOG.debug("what fence agents said could not be forgotten", e);
+            LOG.debug("cannot delete the fence agent report", e);
         }
     }
 

@@ -115,17 +115,17 @@ final class FenceAgentWatch implements AutoCloseable {
         var trouble =
                 isWrongOne
                         ? agent.program()
-                                + " says that it is off, though it answers: the agent's options name another machine"
+                                + " reports the server as off although it is responding, so the agent's options point to the wrong machine"
                         : seen.trouble().orElse("");
         var before = Optional.ofNullable(troubles.put(server.value(), trouble)).orElse("");
         if (trouble.equals(before)) {
             return;
         }
         if (trouble.isEmpty()) {
-            LOG.info("the fence agent of {} works now", server);
+            LOG.info("fence agent for {} is working now", server);
         } else {
             LOG.error(
-                    "the fence agent of {} is of no use from here: {}. If that server dies, the end of its lease is waited for",
+                    "fence agent for {} does not work from this node: {}. Failover from that server will wait for its lease to expire",
                     server,
                     trouble);
         }

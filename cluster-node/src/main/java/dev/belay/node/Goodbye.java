@@ -30,27 +30,28 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A server that is shut down or rebooted is not lost: its VMs leave as in maintenance, then those
- * that must restart for it, and what is left is shut down in order. The last word is that nothing
- * runs here any more, so nobody waits for its lease. Where only the node's process ends, VMs run on
- * for the next one.
+ * Handles a planned shutdown or reboot, so that it is not treated as a server failure. VMs are
+ * first live-migrated as in maintenance mode, those that cannot migrate are restarted elsewhere,
+ * and the rest are shut down gracefully. The server then reports that it runs no VMs, so the
+ * cluster need not wait for its lease to expire. If only the node process stops, VMs keep running
+ * and the next process adopts them.
  */
 final class Goodbye {
     private static final Logger LOG = LoggerFactory.getLogger(Goodbye.class);
 
-    /** Together less than the service may take to stop (belay-node.service). */
+    /** These timeouts must add up to less than the stop timeout in belay-node.service. */
     private static final Duration TO_MOVE = Duration.ofSeconds(90);
 
-    /** A server that has just booted tells within some seconds what it can take. */
+    /** A freshly booted server needs a few seconds to report which VMs it can accept. */
     private static final Duration TO_HEAR_OF_OTHERS = Duration.ofSeconds(15);
 
     private static final Duration TO_RESTART = Duration.ofSeconds(40);
     private static final Duration TO_SHUT_DOWN = Duration.ofSeconds(45);
 
-    /** For what is in memory only of the copies of disks that are here. */
+    /** Time allowed for flushing the local disk copies. */
     private static final Duration TO_SYNC = Duration.ofSeconds(15);
 
-    /** The whole goodbye takes no longer; systemd would end it after 4 min. */
+    /** Overall limit. systemd kills the process after 4 minutes. */
     private static final Duration IN_ALL = Duration.ofSeconds(220);
 
     private static final Duration LOOK = Duration.ofMillis(100);
@@ -64,7 +65,7 @@ final class Goodbye {
     private final Replicas replicas;
     private final LastVote vote;
 
-    /** There while the maintenance that this began is to end, with the next boot at the latest. */
+    /** Marks maintenance mode as entered for a shutdown, to be ended by the next boot at latest. */
     private final Path begun;
 
     private Goodbye(
@@ -84,7 +85,7 @@ final class Goodbye {
         this.begun = dataDir.resolve("left-for-a-shutdown");
     }
 
-    /** Of a server; also ends what its last goodbye has begun. */
+    /** Registers a server's shutdown task, and ends maintenance mode left by its last shutdown. */
     static void prepare(
             ActorSystem<?> system,
             ServerName self,
@@ -98,7 +99,7 @@ final class Goodbye {
         Thread.ofVirtual().name("after-the-last-goodbye").start(goodbye::begin);
     }
 
-    /** A witness has no VMs to end, but others may need its vote until theirs have ended. */
+    /** A witness has no VMs, but servers may need its vote until their VMs have stopped. */
     static void prepare(ActorSystem<?> system, LastVote vote) {
         onShutdown(
                 system,
@@ -139,7 +140,7 @@ final class Goodbye {
         }
     }
 
-    /** Not by a process that a supervisor starts again while its system stops. */
+    /** Ends leftover maintenance mode, unless this process was restarted during the shutdown. */
     private void begin() {
         while (Files.exists(begun) && !SystemState.isStopping()) {
             if (ask(new ServerInput.EndMaintenance())) {
@@ -151,21 +152,21 @@ final class Goodbye {
     }
 
     private void say() {
-        LOG.warn("this system is being shut down: its VMs leave");
+        LOG.warn("system is shutting down; evacuating VMs");
         long start = System.nanoTime();
         vote.announce();
         try {
             leave();
         } catch (RuntimeException e) {
-            LOG.error("VMs could not leave in order; their server's lease is waited out", e);
+            LOG.error("evacuation failed; failover will wait for this server's lease to expire", e);
         }
         wiring.tellServer(self, new ServerNode.Leave());
         boolean heard = until(TO_SHUT_DOWN, () -> server() instanceof ServerState.Fenced);
-        LOG.info(heard ? "nothing runs here any more" : "not all has ended in time");
+        LOG.info(heard ? "no VMs are left on this server" : "timed out waiting for VMs to stop");
         if (heard) {
             keepCopies();
         }
-        // It gets no VMs before it is back, and then it does.
+        // A fenced server gets no VMs, so end maintenance mode now to make it eligible on return.
         if (heard && Files.exists(begun) && ask(new ServerInput.EndMaintenance())) {
             forget();
         }
@@ -178,7 +179,7 @@ final class Goodbye {
                     .toCompletableFuture()
                     .get(TO_SYNC.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
-            LOG.warn("copies of disks here will be compared, or made anew", e);
+            LOG.warn("cannot flush local disk copies; they will be compared or fully resynced", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -212,11 +213,11 @@ final class Goodbye {
             if (departures().filter(List::isEmpty).isPresent()) {
                 return;
             }
-            LOG.info("VMs are here yet: {}", departures());
+            LOG.info("VMs still on this server: {}", departures());
         }
     }
 
-    /** Empty: the order to leave has not been read here yet. */
+    /** Returns the VMs still to evacuate; empty until this node has read the maintenance event. */
     private Optional<List<Departure>> departures() {
         return server() instanceof ServerState.Known known
                 ? known.maintenance()
@@ -244,7 +245,7 @@ final class Goodbye {
                             .join();
             return reply instanceof Reply.Done;
         } catch (CompletionException e) {
-            LOG.info("{} was not answered: {}", request, String.valueOf(e.getCause()));
+            LOG.info("no response to {}: {}", request, String.valueOf(e.getCause()));
             return false;
         }
     }
@@ -254,7 +255,7 @@ final class Goodbye {
             Files.writeString(begun, "");
         } catch (IOException e) {
             LOG.warn(
-                    "Expected to write {}, but could not: run 'belay server activate {}' when it is back",
+                    "cannot write {}; run 'belay server activate {}' once the server is back up",
                     begun,
                     self,
                     e);
@@ -265,7 +266,7 @@ final class Goodbye {
         try {
             Files.deleteIfExists(begun);
         } catch (IOException e) {
-            LOG.warn("Expected to delete {}, but could not", begun, e);
+            LOG.warn("cannot delete {}", begun, e);
         }
     }
 

@@ -63,7 +63,7 @@ final class ImageKeeper {
     }
 
     EachSecond looks() {
-        return new EachSecond("images", "keep the cluster's images", this::look);
+        return new EachSecond("images", "sync images", this::look);
     }
 
     private void look() throws InterruptedException {
@@ -101,10 +101,10 @@ final class ImageKeeper {
                     return;
                 }
             } catch (ExecutionException | TimeoutException e) {
-                LOG.debug("{} does not send the image {}: {}", node.name(), image.name(), e);
+                LOG.debug("{} did not send image {}: {}", node.name(), image.name(), e);
             } catch (IOException | RuntimeException e) {
                 tell(
-                        "the image %s did not come from %s, and is asked for again: %s"
+                        "cannot fetch image %s from %s, will retry: %s"
                                 .formatted(image.name(), node.name(), e));
             }
         }

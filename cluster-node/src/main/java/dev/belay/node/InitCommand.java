@@ -19,8 +19,8 @@ import picocli.CommandLine.Spec;
         name = "init",
         mixinStandardHelpOptions = true,
         description = {
-            "Makes this machine the first server of a new cluster, and starts its node.",
-            "Alone it runs VMs, and nothing takes over when it fails. Other machines join with 'belay join'."
+            "Create a cluster with this machine as its first server, and start the node.",
+            "A single server can run VMs but provides no failover. Add more machines with 'belay join'."
         })
 public final class InitCommand implements Callable<Integer> {
     @Spec
@@ -32,13 +32,13 @@ public final class InitCommand implements Callable<Integer> {
     @Option(
             names = "--encrypted",
             description =
-                    "Let nodes speak encrypted to each other, or do nothing. Without this option they do if the kernel has WireGuard, and the address is IPv4")
+                    "Encrypt cluster traffic, and fail if that is not possible. By default, traffic is encrypted if the kernel supports WireGuard and the address is IPv4")
     private boolean encrypted;
 
     @Option(
             names = "--unencrypted",
             description =
-                    "Let nodes speak readably to each other, as some machines will have no WireGuard")
+                    "Do not encrypt cluster traffic, so that machines without WireGuard can join")
     private boolean unencrypted;
 
     public InitCommand() {
@@ -61,11 +61,11 @@ public final class InitCommand implements Callable<Integer> {
                     var address = machine.address(ThisMachine::onlyAddress);
                     found(folder, self, address);
                     line.getErr().println(ThisMachine.console(machine.config(), address));
-                    line.getErr().println("Starting the node of " + self + " …");
+                    line.getErr().println("Starting node " + self + " …");
                     line.getErr().flush();
                     var out = line.getOut();
                     out.printf(
-                            "%s is a cluster of one: nothing takes over when it fails. %s%n",
+                            "%s is now a single-node cluster, with no failover yet. %s%n",
                             self, next());
                     out.flush();
                 });
@@ -75,15 +75,15 @@ public final class InitCommand implements Callable<Integer> {
     private String next() throws IOException, InterruptedException {
         var undone = ThisMachine.startNode(machine.config());
         if (undone.isPresent()) {
-            return undone.get() + ". Then, for another machine: belay server add";
+            return undone.get() + ". Then, to add another machine: belay server add";
         }
         try (var node = new OwnNode(ThisMachine.number(machine.config(), "belay.http.port"))) {
             return node.answer("POST", "/servers")
                     .map(ticket ->
-                            "On the next machine, within an hour:  belay join %s %s"
+                            "Run this on the next machine within an hour:  belay join %s %s"
                                     .formatted(
                                             ticket.getString("address"), ticket.getString("token")))
-                    .orElse("It does not answer yet. See: journalctl -u belay-node");
+                    .orElse("The node is not responding yet. See: journalctl -u belay-node");
         }
     }
 
@@ -97,14 +97,14 @@ public final class InitCommand implements Callable<Integer> {
             spec.commandLine()
                     .getErr()
                     .println(
-                            "Traffic between nodes is encrypted, so each machine that joins needs WireGuard. If one cannot have it: belay cluster encrypt --off");
+                            "Cluster traffic is encrypted, so every machine that joins needs WireGuard. To turn encryption off: belay cluster encrypt --off");
         }
     }
 
     /** Unasked only where the kernel does it: a program would take too much from the VMs. */
     private boolean shallEncrypt(String own) {
         if (encrypted && unencrypted) {
-            throw new ThisMachine.Refusal("Say --encrypted or --unencrypted, but not both");
+            throw new ThisMachine.Refusal("--encrypted and --unencrypted are mutually exclusive");
         }
         if (unencrypted) {
             return false;
@@ -117,19 +117,19 @@ public final class InitCommand implements Callable<Integer> {
                 spec.commandLine()
                         .getErr()
                         .printf(
-                                "WARNING: Traffic between nodes is NOT encrypted, because %s. Once that is fixed: belay cluster encrypt%n",
-                                isUsable ? here.why() : "encryption needs IPv4");
+                                "WARNING: Cluster traffic is NOT encrypted because %s. After fixing this, run: belay cluster encrypt%n",
+                                isUsable ? here.why() : "encryption requires IPv4");
             }
             return encrypts;
         }
         if (!isUsable) {
             throw new ThisMachine.Refusal(
-                    "Nodes speak encrypted over IPv4 only, and this machine's address is %s. Name another one: --address"
+                    "Encryption requires IPv4, but this machine's address is %s. Specify an IPv4 address with --address"
                             .formatted(own));
         }
         if (!here.works()) {
             throw new ThisMachine.Refusal(
-                    "This machine cannot speak encrypted, as %s. %s"
+                    "Cannot encrypt cluster traffic because %s. %s"
                             .formatted(here.why(), here.remedy().orElse("")));
         }
         return true;

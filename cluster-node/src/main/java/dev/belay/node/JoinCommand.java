@@ -37,8 +37,8 @@ import picocli.CommandLine.Spec;
         name = "join",
         mixinStandardHelpOptions = true,
         description = {
-            "Takes this machine into a cluster, and starts its node.",
-            "'belay server add' on a node of the cluster prints the command with its address and a token."
+            "Join this machine to a cluster and start the node.",
+            "Run 'belay server add' on an existing node to get the full command, including the address and token."
         })
 public final class JoinCommand implements Callable<Integer> {
     private static final Duration PATIENCE = Duration.ofSeconds(15);
@@ -53,22 +53,22 @@ public final class JoinCommand implements Callable<Integer> {
     @Parameters(
             index = "0",
             paramLabel = "<address>",
-            description = "A node of the cluster, on the cluster's network")
+            description = "Address of an existing node on the cluster network")
     private String node = "";
 
     @Parameters(
             index = "1",
             paramLabel = "<token>",
-            description = "What 'belay server add' printed there within the last hour")
+            description = "Join token from 'belay server add' on that node; valid for one hour")
     private String token = "";
 
-    @Option(names = "--witness", description = "This machine votes, and runs no VMs")
+    @Option(names = "--witness", description = "Join as a witness, which votes but runs no VMs")
     private boolean witness;
 
     @Option(
             names = "--instead-of",
             paramLabel = "<name>",
-            description = "Take the place of this node, which is removed from the cluster")
+            description = "Replace the named node and remove it from the cluster")
     private Optional<String> insteadOf = Optional.empty();
 
     @Mixin private final MachineOptions machine;
@@ -99,7 +99,7 @@ public final class JoinCommand implements Callable<Integer> {
                     ThisMachine.configure(config);
                     RosterCopy.joined(self, welcome).write(folder);
                     say(ThisMachine.console(config, own));
-                    say("The cluster knows %s. Starting its node …".formatted(self));
+                    say("Added %s to the cluster. Starting the node …".formatted(self));
                     var out = line.getOut();
                     out.println(next(self, welcome.getConfigList("nodes").size()));
                     out.flush();
@@ -109,19 +109,19 @@ public final class JoinCommand implements Callable<Integer> {
     private String next(ServerName self, int nodes) throws IOException, InterruptedException {
         var undone = ThisMachine.startNode(machine.config());
         if (undone.isPresent()) {
-            return "%s is in the cluster. %s".formatted(self, undone.get());
+            return "%s has joined the cluster. %s".formatted(self, undone.get());
         }
         try (var own = new OwnNode(ThisMachine.number(machine.config(), "belay.http.port"))) {
             if (own.answer("GET", "/health/ready", SOON).isEmpty()) {
                 var suspicion = OwnTunnel.suspicion(machine.config());
                 suspicion.ifPresent(this::say);
                 if (own.answer("GET", "/health/ready").isEmpty()) {
-                    return "%s is in the cluster, but not ready yet. %s"
+                    return "%s has joined the cluster but is not ready yet. %s"
                             .formatted(self, suspicion.orElse("See: journalctl -u belay-node"));
                 }
             }
             return nodes == 2
-                    ? "%s is up. Two nodes cannot outvote each other, so one votes alone. For a third server, or a witness: belay server add"
+                    ? "%s is up. Two nodes cannot break a tie, so only one of them votes. To add a third server or a witness: belay server add"
                             .formatted(self)
                     : self + " is up.";
         }
@@ -138,7 +138,7 @@ public final class JoinCommand implements Callable<Integer> {
             socket.connect(new InetSocketAddress(HostAddress.alone(node), port));
             return socket.getLocalAddress().getHostAddress();
         } catch (java.io.UncheckedIOException | IllegalArgumentException e) {
-            throw new Refusal("There is no way to " + node + ". Correct the address");
+            throw new Refusal("No route to " + node + ". Check the address");
         }
     }
 
@@ -149,7 +149,7 @@ public final class JoinCommand implements Callable<Integer> {
         if (dot < 0) {
             // Without the fingerprint behind the dot anybody could stand between, and take it.
             throw new Refusal(
-                    "This token is cut short. Enter the command as 'belay server add' printed it");
+                    "The token is incomplete. Enter the command exactly as 'belay server add' printed it");
         }
         body.put("token", token.substring(0, dot));
         body.put("name", self.value());
@@ -184,15 +184,15 @@ public final class JoinCommand implements Callable<Integer> {
             return said;
         } catch (ConfigException e) {
             throw new Refusal(
-                    "%s answers, but is no node that machines join at. Correct the address"
+                    "%s responded, but is not a Belay node that accepts join requests. Check the address"
                             .formatted(node));
         } catch (SSLHandshakeException e) {
             throw new Refusal(
-                    "%s is not the node that gave you this token, or you lack a letter of it. Enter the command as 'belay server add' printed it there"
+                    "%s did not issue this token, or the token is mistyped. Enter the command exactly as 'belay server add' printed it"
                             .formatted(node));
         } catch (IOException e) {
             throw new Refusal(
-                    "%s port %d does not answer (%s). Name a node that is up, and let the machines of the cluster's network reach each other"
+                    "%s port %d is not responding (%s). Specify a running node, and check connectivity on the cluster network"
                             .formatted(node, port, String.valueOf(e.getMessage())));
         }
     }

@@ -54,7 +54,7 @@ final class KnownAccounts {
     }
 
     EachSecond looks() {
-        return new EachSecond("known-accounts", "remember that there are accounts", this::look);
+        return new EachSecond("known-accounts", "record that accounts exist", this::look);
     }
 
     /** Whether the cluster's version has accounts at all. */

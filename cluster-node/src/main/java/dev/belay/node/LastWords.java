@@ -45,7 +45,7 @@ final class LastWords {
         Thread.setDefaultUncaughtExceptionHandler((thread, thrown) -> {
             try {
                 LoggerFactory.getLogger(LastWords.class)
-                        .error("thread {} has failed", thread.getName(), thrown);
+                        .error("uncaught exception in thread {}", thread.getName(), thrown);
             } finally {
                 if (thrown instanceof OutOfMemoryError) {
                     halt(NO_MEMORY);

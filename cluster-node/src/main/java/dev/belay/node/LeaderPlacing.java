@@ -30,7 +30,7 @@ final class LeaderPlacing implements AutoCloseable {
         this.model = model;
         this.journal = journal;
         this.looks =
-                new EachSecond("leader-placing", "see who should lead the journal", this::look);
+                new EachSecond("leader-placing", "check Raft leader placement", this::look);
     }
 
     void start() {
@@ -72,14 +72,14 @@ final class LeaderPlacing implements AutoCloseable {
 
     private void handOver(ServerName to) {
         LOG.info(
-                "the journal's leadership goes to {}: VMs at level SYSTEM are better covered when none of their servers leads",
+                "transferring Raft leadership to {}: VMs at level SYSTEM fail over faster when neither of their servers is the leader",
                 to);
         var _ =
                 journal.leadElsewhere(to.value())
                         .whenComplete((_, failure) -> {
                             if (failure != null) {
                                 LOG.warn(
-                                        "{} did not take over the journal's leadership: {}",
+                                        "Raft leadership transfer to {} failed: {}",
                                         to,
                                         failure.toString());
                             }

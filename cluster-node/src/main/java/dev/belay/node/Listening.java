@@ -30,17 +30,17 @@ final class Listening {
     static CannotStart impossible(String address, int port, String key, IOException e) {
         var why = String.valueOf(e.getMessage());
         return new CannotStart(
-                "Expected to answer on %s:%d (%s), but could not: %s%s"
+                "Cannot listen on %s:%d (%s): %s%s"
                         .formatted(address, port, key, why, remedy(why)),
                 e);
     }
 
     private static String remedy(String why) {
         if (why.contains("in use")) {
-            return ". End the program that has it (ss -ltnp names it), or choose another port";
+            return ". Stop the process using the port (see ss -ltnp), or choose another port";
         }
         return why.contains("assign")
-                ? ". No network card here has that address: correct it, or belay.node.name, in the configuration"
+                ? ". No local NIC has that address. Fix the address or belay.node.name in the configuration"
                 : "";
     }
 }

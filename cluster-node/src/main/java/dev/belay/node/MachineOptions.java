@@ -12,21 +12,21 @@ final class MachineOptions {
     @Option(
             names = "--name",
             paramLabel = "<name>",
-            description = "This machine's name in the cluster; default: its host name")
+            description = "Node name; default: this machine's host name")
     private Optional<String> name = Optional.empty();
 
     @Option(
             names = "--address",
             paramLabel = "<address>",
             description =
-                    "This machine's address on the cluster's network; default: the only one that can be meant")
+                    "This machine's address on the cluster network; default: detected automatically if unambiguous")
     private Optional<String> address = Optional.empty();
 
     @Option(
             names = {"-c", "--config"},
             paramLabel = "<file>",
             defaultValue = NodeCommand.USUAL_CONFIG,
-            description = "The node's configuration, default ${DEFAULT-VALUE}")
+            description = "Node configuration file; default: ${DEFAULT-VALUE}")
     private Path config = Path.of(NodeCommand.USUAL_CONFIG);
 
     private final Predicate<String> isOwn;
@@ -55,7 +55,7 @@ final class MachineOptions {
         var own = ThisMachine.checked(address.isPresent() ? address.get() : otherwise.find());
         if (!isOwn.test(own)) {
             throw new ThisMachine.Refusal(
-                    "--address: %s is none of this machine's. See which it has: ip address"
+                    "--address: %s is not assigned to this machine. To list its addresses: ip address"
                             .formatted(own));
         }
         return own;

@@ -55,7 +55,7 @@ final class Monitoring {
                         : ServerCertificate.validity(Path.of(file));
         var remedy =
                 file.isEmpty()
-                        ? "Restart that node: it creates a new certificate, with a new fingerprint."
+                        ? "Restart that node to generate a new certificate. The fingerprint will change."
                         : "Renew %s, then restart that node.".formatted(file);
         Supplier<NodeReport> own =
                 () ->

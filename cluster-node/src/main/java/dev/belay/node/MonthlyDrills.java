@@ -36,7 +36,7 @@ final class MonthlyDrills implements AutoCloseable {
     private final ServerName self;
     private final DrillKeeper drills;
     private final Clock clock;
-    private final EachSecond looks = new EachSecond("monthly-drills", "begin a drill", this::look);
+    private final EachSecond looks = new EachSecond("monthly-drills", "start a scheduled drill", this::look);
 
     /** Of the thread only: when the newest drill began of which the journal knows the end. */
     private final Map<ServerName, Instant> told = new HashMap<>();
@@ -94,7 +94,7 @@ final class MonthlyDrills implements AutoCloseable {
         }
         var begun = answer(drills.begin(server, mayBeOff));
         if (begun.isPresent() && begun.get() instanceof Outcome.Refused<Drill>(var _, var why)) {
-            LOG.warn("there is no drill of {}: {}", server, why);
+            LOG.warn("scheduled drill on {} skipped: {}", server, why);
             var _ = isStored(new DrillPlanInput.TellDrill(server, Course.REFUSED, why));
         }
     }
@@ -120,7 +120,7 @@ final class MonthlyDrills implements AutoCloseable {
             return Optional.of(
                     asked.toCompletableFuture().get(ANSWER.toMillis(), TimeUnit.MILLISECONDS));
         } catch (ExecutionException | TimeoutException e) {
-            LOG.info("nobody answered about a drill: {}", e.toString());
+            LOG.info("no response to drill request: {}", e.toString());
             return Optional.empty();
         }
     }

@@ -12,11 +12,11 @@ import picocli.CommandLine.Option;
         name = "node",
         mixinStandardHelpOptions = true,
         description = {
-            "Runs this machine's node in the foreground: a server or a witness of a cluster.",
-            "SIGTERM ends it; the VMs on this server run on, and are found again when it is back within the lease.",
-            "Exit codes: 1 it could not start, 78 its configuration is wrong (correct it first), 3 the journal's peer had to stop, or there was no memory left (start it again),",
-            "4 the data folder is empty but this voter took part before (see 'belay server readmit'),",
-            "5 the others took it out of the cluster, or it heard no majority (start it again)."
+            "Run this machine's node (server or witness) in the foreground.",
+            "SIGTERM stops the node. Its VMs keep running, and the node reattaches to them if it restarts before the lease expires.",
+            "Exit codes: 1 failed to start, 78 invalid configuration (fix it first), 3 cluster log failure or out of memory (restart the node),",
+            "4 the data directory is empty but this node has voted before (see 'belay server readmit'),",
+            "5 evicted from the cluster or lost quorum (restart the node)."
         })
 public final class NodeCommand implements Callable<Integer> {
     public static final String USUAL_CONFIG = "/etc/belay/belay.conf";
@@ -31,7 +31,7 @@ public final class NodeCommand implements Callable<Integer> {
             paramLabel = "FILE",
             defaultValue = USUAL_CONFIG,
             description =
-                    "the node's configuration, default ${DEFAULT-VALUE}; all keys: ${sys:belay.docs:-docs}/configuration.md")
+                    "Node configuration file; default: ${DEFAULT-VALUE}. For all settings, see ${sys:belay.docs:-docs}/configuration.md")
     private Path config = Path.of(USUAL_CONFIG);
 
     @Override
@@ -50,7 +50,7 @@ public final class NodeCommand implements Callable<Integer> {
         } catch (BadConfiguration e) {
             System.err.println("belay node: " + e.getMessage());
             System.err.println(
-                    "All settings are in %s.".formatted(Manual.page("configuration.md")));
+                    "For all settings, see %s.".formatted(Manual.page("configuration.md")));
             return e.mayPass() ? FAILED : BAD_CONFIGURATION;
         } catch (RunningNode.CannotStart e) {
             System.err.println("belay node: " + e.getMessage());
@@ -58,7 +58,7 @@ public final class NodeCommand implements Callable<Integer> {
         } catch (RuntimeException | Error e) {
             // Nobody else would say it: the journal has made itself the handler of such ends.
             System.err.println(
-                    "belay node: It could not start, for a reason that it should name better:");
+                    "belay node: Unexpected error during startup:");
             e.printStackTrace();
             return FAILED;
         }

@@ -91,7 +91,7 @@ public final class NodeSettings {
                     : configured;
         } catch (IOException e) {
             throw new RunningNode.CannotStart(
-                    "Expected the kernel's boot id in /proc/sys/kernel/random/boot_id, but could not read it; set belay.node.boot-id",
+                    "Cannot read the boot ID from /proc/sys/kernel/random/boot_id. Set belay.node.boot-id",
                     e);
         }
     }

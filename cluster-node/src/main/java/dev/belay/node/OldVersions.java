@@ -37,10 +37,10 @@ final class OldVersions {
         try {
             var deleted = installed.clear(clusterVersion, qemus::isNeeded);
             if (!deleted.isEmpty()) {
-                LOG.info("nothing runs from {} any more, so this was deleted", deleted);
+                LOG.info("deleted unused Belay versions: {}", deleted);
             }
         } catch (IOException | RuntimeException e) {
-            LOG.warn("Expected to delete old versions of Belay, but could not", e);
+            LOG.warn("cannot delete old Belay versions", e);
         }
     }
 }

@@ -51,7 +51,7 @@ final class OuterEndpoint {
                                     address,
                                     Instant.now())));
         } catch (IOException e) {
-            LOG.warn("nobody can log in here from another machine: {}", e.toString());
+            LOG.warn("remote login is unavailable: {}", e.toString());
             return endpoint;
         }
     }
@@ -60,7 +60,7 @@ final class OuterEndpoint {
     static EachSecond keep(ActorSystem<?> system, Endpoint outside, Admin admin) {
         return new EachSecond(
                 "outer-endpoint",
-                "let people on other machines log in",
+                "enable remote login",
                 new OuterEndpoint(system, outside, admin)::look);
     }
 
@@ -75,7 +75,7 @@ final class OuterEndpoint {
                             .get();
             isOpen = true;
             LOG.info(
-                    "people log in at {}, whose certificate has the fingerprint {}",
+                    "remote login available at {}, certificate fingerprint {}",
                     server.uri(),
                     endpoint.outer().orElseThrow().certificate().fingerprint());
         } catch (ExecutionException e) {

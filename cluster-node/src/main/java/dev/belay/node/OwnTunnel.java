@@ -53,7 +53,7 @@ public final class OwnTunnel {
                         OwnTunnel::run,
                         new TunnelFirewall(OwnTunnel::run, ports(settings, own)));
         tunnel.start();
-        new EachSecond("tunnel", "look after the tunnel", tunnel::watch).start();
+        new EachSecond("tunnel", "maintain the tunnel", tunnel::watch).start();
         return tunnel;
     }
 
@@ -111,7 +111,7 @@ public final class OwnTunnel {
     static WireGuard certain(WireGuard probed) {
         if (probed.engine() == WireGuard.Engine.UNKNOWN) {
             throw new ThisMachine.Refusal(
-                    "Cannot tell whether this machine supports WireGuard encryption: %s. Run 'modprobe wireguard', then repeat this command"
+                    "Cannot determine whether this machine supports WireGuard encryption: %s. Run 'modprobe wireguard' and try again"
                             .formatted(probed.why()));
         }
         return probed;

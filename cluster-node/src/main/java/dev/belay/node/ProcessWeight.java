@@ -33,7 +33,7 @@ final class ProcessWeight {
             return true;
         } catch (IOException e) {
             LOG.warn(
-                    "this node does not outweigh its guests under load ({}: {}). Run it as root with kernel.sched_autogroup_enabled=1, or give its unit Nice={} as deployment/systemd/belay-node.service does.",
+                    "cannot give this node CPU priority over its guests ({}: {}). Run it as root with kernel.sched_autogroup_enabled=1, or set Nice={} in its unit, as in deployment/systemd/belay-node.service.",
                     autogroup,
                     e.toString(),
                     NICE);

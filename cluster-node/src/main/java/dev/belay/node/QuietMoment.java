@@ -50,7 +50,7 @@ record QuietMoment(
             return backup.get();
         }
         if (!(vm instanceof VmState.Running)) {
-            return warned(backup.get(), "the VM is in lockstep, or on its way to it");
+            return warned(backup.get(), "the VM is in lockstep or still syncing");
         }
         return doors.apply(vm, GuestDoor.FILES)
                 .toCompletableFuture()
@@ -58,7 +58,7 @@ record QuietMoment(
                 .orTimeout(BEGINS_WITHIN.toMillis(), TimeUnit.MILLISECONDS)
                 .exceptionally(_ ->
                         new Outcome.Refused<>(
-                                Reason.CONFLICT, "the guest agent does not answer in time"))
+                                Reason.CONFLICT, "the guest agent did not respond in time"))
                 .thenCompose(opened ->
                         switch (opened) {
                             case Outcome.Done<GuestStreams>(var files) -> during(files, backup);
@@ -79,7 +79,7 @@ record QuietMoment(
         return backup.get()
                 .thenApply(begun ->
                         held.over().toCompletableFuture().isDone()
-                                ? warned(begun, "that took too long")
+                                ? warned(begun, "the backup took too long to start")
                                 : begun)
                 .whenComplete((_, _) -> held.end().shutdown());
     }
@@ -91,7 +91,7 @@ record QuietMoment(
 
     private static Outcome<GuestStreams> warned(Outcome<GuestStreams> begun, String why) {
         return withWarning(
-                begun, "its file systems were not frozen, so it is as after a power cut: " + why);
+                begun, "the guest's file systems were not frozen, so the backup is only crash-consistent: " + why);
     }
 
     /** Puts a warning before the backup's other lines. */

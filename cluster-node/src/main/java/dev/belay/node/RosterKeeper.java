@@ -70,7 +70,7 @@ final class RosterKeeper {
         this.journal = journal;
         this.startAnew = startAnew;
         this.leave = leave;
-        this.looks = new EachSecond("roster-keeper", "follow the list of nodes", this::look);
+        this.looks = new EachSecond("roster-keeper", "track cluster membership", this::look);
     }
 
     /** What it does each second. */
@@ -89,7 +89,7 @@ final class RosterKeeper {
                 && roster.isFounded()
                 && settings.directory().missingVoters(model::isReachable).isEmpty()
                 && isTaken(new RosterInput.Choose(voters))) {
-            LOG.info("{} nodes vote where there are as many, as cluster.voters says", voters);
+            LOG.info("cluster.voters applied: up to {} nodes will vote", voters);
             voters = 0;
         }
         if (roster.changes() > copy.changes()) {
@@ -98,7 +98,7 @@ final class RosterKeeper {
         if (copy.vote().isEmpty()) {
             takeVote();
         } else if (isToldOtherwise()) {
-            LOG.warn("this node's vote was taken back before it counted; its process starts anew");
+            LOG.warn("this node's vote was revoked before it took effect; restarting the node process");
             vote(copy.voteOf(copy.self()));
             startAnew.run();
         } else if (hasLostVote()) {
@@ -107,7 +107,7 @@ final class RosterKeeper {
                 leave.run();
                 return;
             }
-            LOG.warn("this node votes no longer; its process starts anew, and its VMs run on");
+            LOG.warn("this node is no longer a voter; restarting the node process (VMs keep running)");
             startAnew.run();
         }
     }
@@ -133,7 +133,7 @@ final class RosterKeeper {
             }
             boolean _ = isTaken(new RosterInput.Establish(founder));
         } catch (ExecutionException | TimeoutException e) {
-            LOG.debug("the list of nodes is not founded yet: {}", e.toString());
+            LOG.debug("membership is not initialized yet: {}", e.toString());
         }
     }
 
@@ -152,13 +152,13 @@ final class RosterKeeper {
                             .get(ANSWER.toMillis(), TimeUnit.MILLISECONDS);
             return reply instanceof Reply.Done;
         } catch (ExecutionException | TimeoutException e) {
-            LOG.debug("the list of nodes does not take {} yet: {}", input, e.toString());
+            LOG.debug("membership change {} not accepted yet: {}", input, e.toString());
             return false;
         }
     }
 
     private void follow(Roster roster) {
-        LOG.info("the nodes are {}", roster.nodes().stream().map(Seat::name).toList());
+        LOG.info("cluster members: {}", roster.nodes().stream().map(Seat::name).toList());
         keep(new RosterCopy(copy.self(), false, copy.vote(), roster.changes(), roster.nodes()));
         if (roster.node(copy.self()).isPresent()) {
             settings.directory()
@@ -174,7 +174,7 @@ final class RosterKeeper {
         if (seat.isEmpty()) {
             leave.run();
         } else if (seat.get().votes()) {
-            LOG.warn("this node gets a vote; its process starts anew, and its VMs run on");
+            LOG.warn("this node is becoming a voter; restarting the node process (VMs keep running)");
             vote(seat.get().vote());
             startAnew.run();
         }
@@ -201,7 +201,7 @@ final class RosterKeeper {
             copy = next;
         } catch (IOException e) {
             throw new IllegalStateException(
-                    "Expected to keep the list of nodes in " + settings.dataDir(), e);
+                    "Cannot save the node list in " + settings.dataDir(), e);
         }
     }
 }

@@ -112,12 +112,12 @@ public final class RunningNode {
      */
     public static RunningNode start(
             NodeSettings settings, Function<NodeSettings, Machine> machine) {
-        LOG.info("node {} starts, boot {}", settings.self().name(), settings.bootId());
+        LOG.info("node {} starting, boot {}", settings.self().name(), settings.bootId());
         settings.fenceAgents()
                 .forNobody()
                 .forEach(name ->
                         LOG.warn(
-                                "belay.fencing.agents has one for {}, which is none of the nodes",
+                                "belay.fencing.agents has an entry for unknown node {}",
                                 name));
         ProcessWeight.raise();
         DataFolder.take(settings.dataDir(), settings.self().name().value());
@@ -196,7 +196,7 @@ public final class RunningNode {
             return RaftJournal.start(
                     journal,
                     why -> {
-                        LOG.error("the journal's peer had to stop, so this process ends: {}", why);
+                        LOG.error("cluster log (Raft) stopped, exiting: {}", why);
                         LastWords.halt(JOURNAL_STOPPED);
                     },
                     why -> {
@@ -206,7 +206,7 @@ public final class RunningNode {
                     onSetBack);
         } catch (IOException e) {
             throw new CannotStart(
-                    "Expected to start the journal on %s:%d, but could not: %s"
+                    "Cannot start the cluster log on %s:%d: %s"
                             .formatted(
                                     settings.self().address(),
                                     settings.number("journal.port"),
@@ -251,7 +251,7 @@ public final class RunningNode {
                 .filter(_ -> !GuestCpu.hasKvm())
                 .ifPresent(setting ->
                         LOG.error(
-                                "no VM starts here: there is no KVM, which {} needs. belay doctor says how to get it; without that setting VMs are emulated",
+                                "VMs cannot start: {} requires KVM, which is unavailable. Run belay doctor for help, or remove the setting to use emulation",
                                 setting));
     }
 
@@ -300,7 +300,7 @@ public final class RunningNode {
         var others = file.otherTerms().filter(_ -> !held.equals(Incarnation.NONE));
         if (others.isPresent() && !settings.changesTerms()) {
             throw new CannotStart(
-                    "The lease terms of this server have changed, from %s to { %s }, and others would wait too shortly for it. Nothing was started. Give it back the old ones (duration/renew-interval/margin) in belay.lease; to change them in the whole cluster, see %s, Times"
+                    "This server's lease settings changed from %s to { %s }, so other nodes might not wait long enough for its lease to expire. Nothing was started. Restore the old values (duration/renew-interval/margin) in belay.lease. To change them cluster-wide, see %s"
                             .formatted(
                                     others.get(),
                                     settings.leaseTerms().inWords(),
@@ -551,7 +551,7 @@ public final class RunningNode {
     /** This node was removed, and runs nothing any more: that is its last word. */
     private static void leave(
             NodeSettings settings, ClusterModel model, Wiring wiring, Tunnel tunnel) {
-        LOG.warn("this node was removed from the cluster, and ends");
+        LOG.warn("this node was removed from the cluster; exiting");
         // Raft does without this node now, which may end the process, too.
         LastWords.first(tunnel::end);
         var self = settings.self().name();
@@ -582,14 +582,14 @@ public final class RunningNode {
                             address,
                             Instant.now());
         } catch (IOException e) {
-            LOG.error("no machine can join at this node: {}", e.toString());
+            LOG.error("cannot accept join requests: {}", e.toString());
             return Optional.empty();
         }
         JoinPort.open(system, address, port, admin, certificate)
                 .whenComplete((_, failure) -> {
                     if (failure != null) {
                         LOG.error(
-                                "no machine can join at this node: {} port {} (belay.cluster.join-port): {}",
+                                "cannot accept join requests on {} port {} (belay.cluster.join-port): {}",
                                 address,
                                 port,
                                 failure.toString());
@@ -613,7 +613,7 @@ public final class RunningNode {
                             .filter(CoordinatedShutdown.clusterDowningReason()::equals)
                             .isPresent()) {
                         LOG.warn(
-                                "this node is out of the cluster: the others did not hear it, or it heard no majority. This process ends to join anew");
+                                "this node was evicted from the cluster because it was unreachable or lost quorum; restarting to rejoin");
                         startAnew.run();
                     }
                     return CompletableFuture.completedFuture(Done.done());
@@ -638,17 +638,17 @@ public final class RunningNode {
                         .formatted(endpoint.scheme(), endpoint.address(), endpoint.port());
         try {
             HttpServer.start(system, endpoint, admin, Limits.DEFAULT).toCompletableFuture().get();
-            LOG.info("admin endpoint on {}", url);
+            LOG.info("API listening on {}", url);
             if (endpoint.isOpenToAll() && !admin.accounts().areUsed()) {
                 LOG.warn(
-                        "OPEN TO ALL: whoever reaches {} can stop and delete every VM, because no token is asked for. Set belay.http.token-file ({}, The admin endpoint), or keep other machines off this port",
+                        "OPEN TO ALL: {} requires no authentication, so anyone who can reach it can stop and delete every VM. Set belay.http.token-file (see {}), or block remote access to this port",
                         url,
                         Manual.page("configuration.md"));
             }
         } catch (ExecutionException e) {
             system.terminate();
             throw new CannotStart(
-                    "Expected to serve the admin endpoint on %s:%d, but could not: %s"
+                    "Cannot start the API on %s:%d: %s"
                             .formatted(
                                     endpoint.address(),
                                     endpoint.port(),

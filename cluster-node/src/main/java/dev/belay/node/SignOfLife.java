@@ -71,14 +71,14 @@ final class SignOfLife implements AlertChannel {
         try {
             var delivery = new Delivery(name, WebCall.send(payload.get()), "");
             if (!delivery.fault().isEmpty() && failure.isEmpty()) {
-                LOG.warn("cannot call the {} URL, and will retry: {}", name, delivery.fault());
+                LOG.warn("cannot call the {} URL, will retry: {}", name, delivery.fault());
             }
             failure = Optional.of(delivery).filter(_ -> !delivery.fault().isEmpty());
             tried = true;
             return delivery;
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
-            return Delivery.failed(name, "it was interrupted");
+            return Delivery.failed(name, "interrupted");
         }
     }
 

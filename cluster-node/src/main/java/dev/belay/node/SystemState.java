@@ -28,7 +28,7 @@ final class SystemState {
             var said = process.getInputStream().readAllBytes();
             return new String(said, StandardCharsets.UTF_8).strip().equals("stopping");
         } catch (IOException e) {
-            LOG.debug("nobody says whether the system stops: {}", e.getMessage());
+            LOG.debug("cannot determine whether the system is shutting down: {}", e.getMessage());
             return false;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -24,9 +24,9 @@ import java.util.stream.Stream;
 final class ThisMachine {
     static final String CONFIGURATION =
             """
-            # This node's settings; its cluster's nodes are in the journal. All settings, with what they mean: %s
+            # Settings for this node. Membership is stored in the cluster log. Reference: %s
             belay {
-              # Only with KVM, and if the servers are alike; else a model that all have. Choose it before there are VMs.
+              # Requires KVM and identical CPUs; otherwise use a model that all servers support. Set before creating VMs.
               # qemu.cpu = host
             }
             """;
@@ -62,7 +62,7 @@ final class ThisMachine {
         try {
             return new ServerName(given.orElseGet(ThisMachine::hostName));
         } catch (IllegalArgumentException e) {
-            throw new Refusal(e.getMessage() + ". Give this node another one: --name");
+            throw new Refusal(e.getMessage() + ". Choose another name with --name");
         }
     }
 
@@ -87,19 +87,19 @@ final class ThisMachine {
                         .resolve();
         if (!config.getList("belay.cluster.nodes").isEmpty()) {
             throw new Refusal(
-                    "%s names the cluster's nodes in cluster.nodes, so this machine is set up already. Start its node, or take the list out"
+                    "This machine is already set up: %s lists nodes in cluster.nodes. Start the node, or remove the list"
                             .formatted(file));
         }
         var folder = Path.of(config.getString("belay.node.data-dir"));
         var known = RosterCopy.read(folder);
         if (known.isPresent()) {
             throw new Refusal(
-                    "This machine is %s already, of a cluster of %d. To let it begin anew: stop its node, and empty %s"
+                    "This machine is already node %s in a %d-node cluster. To start over, stop the node and empty %s"
                             .formatted(known.get().self(), known.get().nodes().size(), folder));
         }
         if (Files.exists(folder.resolve("node-name"))) {
             throw new Refusal(
-                    "%s has the data of a node. To let it begin anew: stop its node, and empty that folder"
+                    "%s already contains node data. To start over, stop the node and empty that directory"
                             .formatted(folder));
         }
         return folder;
@@ -136,8 +136,8 @@ final class ThisMachine {
         }
         throw new Refusal(
                 found.isEmpty()
-                        ? "This machine has no address that others reach. Give it one on the cluster's network first"
-                        : "This machine has several addresses. Name the one on the cluster's network: --address "
+                        ? "This machine has no address that other nodes can reach. Assign one on the cluster network first"
+                        : "This machine has several addresses. Specify the one on the cluster network: --address "
                                 + String.join(", or --address ", found));
     }
 
@@ -194,7 +194,7 @@ final class ThisMachine {
                 || !Files.exists(Path.of("/run/systemd/system"))
                 || !run(List.of("systemctl", "cat", unit))) {
             return Optional.of(
-                    "Start its node now: belay node" + (isUsual ? "" : " --config " + config));
+                    "Start the node now: belay node" + (isUsual ? "" : " --config " + config));
         }
         return run(List.of("systemctl", "enable", "--now", unit))
                 ? Optional.empty()
@@ -219,7 +219,7 @@ final class ThisMachine {
         boolean isPlain =
                 text(config, "belay.http.certificate").isEmpty()
                         && !text(config, "belay.http.address").matches("127\\..*|localhost|::1");
-        return "Web console: %s://%s:%d/ (it needs an account: belay user add <name> --role admin)"
+        return "Web console: %s://%s:%d/ (create an account first: belay user add <name> --role admin)"
                 .formatted(
                         isPlain ? "http" : "https",
                         HostAddress.beforePort(address),

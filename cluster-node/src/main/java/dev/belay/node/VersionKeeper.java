@@ -73,7 +73,7 @@ final class VersionKeeper implements AutoCloseable {
         this.lifelines = lifelines;
         this.remember = remember;
         this.looks =
-                new EachSecond("version-keeper", "see which versions the nodes have", this::look);
+                new EachSecond("version-keeper", "check node versions", this::look);
     }
 
     void start() {
@@ -89,7 +89,7 @@ final class VersionKeeper implements AutoCloseable {
         int version = journal.version();
         if (version != noted) {
             remember.accept(version);
-            LOG.info("the cluster has version {}", version);
+            LOG.info("cluster version is {}", version);
             noted = version;
         }
         if (version == ClusterVersion.NEWEST) {
@@ -100,7 +100,7 @@ final class VersionKeeper implements AutoCloseable {
         rise = rise.look(version, names(), builds, now());
         if (rise.isDue(now(), patienceNow()) && journal.isLeader()) {
             int target = VersionRise.target(builds.values());
-            LOG.info("all nodes speak version {}, so the cluster gets it", target);
+            LOG.info("all nodes support cluster version {}; upgrading", target);
             raise(target);
         }
     }
@@ -116,7 +116,7 @@ final class VersionKeeper implements AutoCloseable {
                 .whenComplete((_, failure) -> {
                     if (failure != null) {
                         LOG.warn(
-                                "the cluster could not get version {}: {}", to, failure.toString());
+                                "upgrade to cluster version {} failed: {}", to, failure.toString());
                     }
                 });
     }
@@ -133,7 +133,7 @@ final class VersionKeeper implements AutoCloseable {
         var others = RememberedVersion.notBy(directory, lifelines, version);
         if (!others.isEmpty()) {
             throw new IllegalStateException(
-                    "Expected all nodes to note on their disks that they need Belay %s, but %s did not say so"
+                    "All nodes must record Belay %s as their minimum version, but %s did not confirm"
                             .formatted(Build.own().release(), others));
         }
     }
@@ -154,7 +154,7 @@ final class VersionKeeper implements AutoCloseable {
                 : CompletableFuture.completedFuture(
                         new Outcome.Refused<>(
                                 Reason.CONFLICT,
-                                "All nodes need Belay %s for that: %s"
+                                "This requires Belay %s on all nodes: %s"
                                         .formatted(
                                                 Build.own().release(), inWords(lacking, builds))));
     }
@@ -177,9 +177,9 @@ final class VersionKeeper implements AutoCloseable {
         var lacking = VersionRise.lacking(version, names(), builds);
         return Optional.of(
                 lacking.isEmpty()
-                        ? "All nodes have Belay %s, but it is not for good yet: wait for some minutes, or enter belay update --finish"
+                        ? "All nodes have Belay %s, but the update is not finalized yet. Wait a few minutes, or run belay update --finish"
                                 .formatted(Build.own().release())
-                        : "All nodes need Belay %s for that: %s"
+                        : "This requires Belay %s on all nodes: %s"
                                 .formatted(Build.own().release(), inWords(lacking, builds)));
     }
 
@@ -188,11 +188,11 @@ final class VersionKeeper implements AutoCloseable {
                 .map(node -> {
                     var build = builds.get(node);
                     if (build == null) {
-                        return node + " is away";
+                        return node + " is unreachable";
                     }
                     return node
                             + " has "
-                            + (build.release().isEmpty() ? "an older one" : build.release());
+                            + (build.release().isEmpty() ? "an older version" : build.release());
                 })
                 .collect(Collectors.joining(", "));
     }

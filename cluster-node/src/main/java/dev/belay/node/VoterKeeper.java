@@ -31,7 +31,7 @@ final class VoterKeeper {
         this.model = model;
         this.journal = journal;
         this.port = port;
-        this.looks = new EachSecond("voter-keeper", "see who should vote", this::look);
+        this.looks = new EachSecond("voter-keeper", "update the voting nodes", this::look);
     }
 
     /** What it does each second. */
@@ -70,7 +70,7 @@ final class VoterKeeper {
                         .get(STEP.toMillis(), TimeUnit.MILLISECONDS);
             }
         } catch (ExecutionException | TimeoutException e) {
-            throw new IllegalStateException("The voters did not change", e);
+            throw new IllegalStateException("Voter change failed", e);
         }
     }
 }

@@ -60,7 +60,7 @@ final class WebCall {
         } catch (ExecutionException e) {
             return redacted(explain(Objects.requireNonNullElse(e.getCause(), e)), payload.url());
         } catch (TimeoutException _) {
-            return "it took longer than %d s".formatted(AlertWays.LIMIT.toSeconds());
+            return "timed out after %d s".formatted(AlertWays.LIMIT.toSeconds());
         } finally {
             call.cancel(true);
         }
@@ -103,9 +103,9 @@ final class WebCall {
                 var location = response.headers().firstValue("Location");
                 var said =
                         location.isPresent()
-                                ? "use the URL it redirects to, " + location.get()
+                                ? "use the redirect target instead: " + location.get()
                                 : new String(body.readNBytes(MAX_ANSWER), StandardCharsets.UTF_8);
-                return "it answered with status "
+                return "HTTP status "
                         + response.statusCode()
                         + (said.isBlank() ? "" : ": " + said);
             }
@@ -117,15 +117,15 @@ final class WebCall {
     private static String explain(Throwable failure) {
         for (var cause = failure; cause != null; cause = cause.getCause()) {
             if (cause instanceof CertPathBuilderException) {
-                return "this machine does not trust its certificate. Copy its CA's to /usr/local/share/ca-certificates and run update-ca-certificates";
+                return "the TLS certificate is not trusted. Copy the CA certificate to /usr/local/share/ca-certificates and run update-ca-certificates";
             }
             if (cause instanceof UnresolvedAddressException) {
-                return "its host name cannot be resolved. Check the URL and DNS";
+                return "the host name cannot be resolved. Check the URL and DNS";
             }
         }
         return switch (failure) {
             case ConnectException _ ->
-                    "cannot connect to it. Check the host, the port and the firewall";
+                    "cannot connect. Check the host, port and firewall";
             case IllegalArgumentException _ ->
                     "the URL is invalid. Percent-encode special characters";
             case SSLException _ -> "TLS failed: " + failure.getMessage();

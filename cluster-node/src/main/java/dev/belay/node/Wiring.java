@@ -222,7 +222,7 @@ final class Wiring implements VmSurroundings, ServerSurroundings {
                     VmAction.OverdueAfter _,
                     VmAction.HandOverAfter _ ->
                     throw new IllegalArgumentException(
-                            "Expected an action for somebody else, but got " + action);
+                            "Cannot route an action that the entity must handle itself: " + action);
         }
     }
 
@@ -243,7 +243,7 @@ final class Wiring implements VmSurroundings, ServerSurroundings {
                     ServerAction.AgeLoss _,
                     ServerAction.CoolDown _ ->
                     throw new IllegalArgumentException(
-                            "Expected an action for somebody else, but got " + action);
+                            "Cannot route an action that the entity must handle itself: " + action);
         }
     }
 

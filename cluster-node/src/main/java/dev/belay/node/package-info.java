@@ -1,4 +1,4 @@
-/** One node: its main program and configuration. */
+/** The node process: startup, wiring, background tasks, and the commands that set up a node. */
 @NullMarked
 package dev.belay.node;
 

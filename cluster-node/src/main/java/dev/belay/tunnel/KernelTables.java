@@ -45,7 +45,7 @@ final class KernelTables {
             }
             int error = answer.getInt(16);
             if (error != NO_SUCH_TABLE) {
-                throw new IOException("the kernel does not name its tables: error " + -error);
+                throw new IOException("cannot query nftables tables: error " + -error);
             }
             return false;
         }

@@ -122,7 +122,7 @@ public final class Tunnel {
             plan = TunnelPlan.read(site.peers());
         } catch (IOException e) {
             LOG.error(
-                    "this node does not know whom it may hear, so its ports are closed: {}. If the nodes speak readably, remove that file; otherwise see 'Keys' in security.md",
+                    "cannot read the tunnel peer list, so this node's ports are closed: {}. If cluster traffic is not encrypted, delete that file; otherwise see the section on keys in security.md",
                     e.getMessage());
             plan = TunnelPlan.UNKNOWN;
         }
@@ -130,7 +130,7 @@ public final class Tunnel {
             key = Optional.of(TunnelKey.of(site.key()));
             nextKey = begunBefore();
         } catch (IOException e) {
-            LOG.error("this node has no tunnel: {}", e.getMessage());
+            LOG.error("tunnel unavailable: {}", e.getMessage());
         }
         if (key.isEmpty() || plan.equals(TunnelPlan.UNKNOWN)) {
             // A tunnel that the kernel still has lets this node read in the journal what it lacks.
@@ -171,7 +171,7 @@ public final class Tunnel {
         if (!isMade || !device.strays(plan.peers()).isEmpty()) {
             mend();
         } else if (device.hasStaleMtu()) {
-            LOG.info("the MTU of the cluster network has changed; adjusting the tunnel");
+            LOG.info("cluster network MTU changed; adjusting the tunnel");
             make();
         } else {
             strays = "";
@@ -191,13 +191,13 @@ public final class Tunnel {
 
     private void mend() {
         if (isMade && strays.isEmpty()) {
-            LOG.warn("a part of the tunnel has vanished from the kernel, and is made again");
+            LOG.warn("tunnel device, route or rule is missing from the kernel; restoring it");
         }
         make();
         var now = isMade ? names(device.strays(plan.peers())) : "";
         if (!now.isEmpty() && !now.equals(strays)) {
             LOG.error(
-                    "packets to {} do not take the tunnel: a routing rule of this server's own comes before Belay's. Give it a number above {} (see: ip rule)",
+                    "traffic to {} bypasses the tunnel because another routing rule takes precedence over Belay's. Give that rule a priority number above {} (see: ip rule)",
                     now,
                     TunnelDevice.BY_TABLE);
         }
@@ -237,7 +237,7 @@ public final class Tunnel {
             plan = next;
             return true;
         } catch (IOException e) {
-            LOG.warn("the tunnel stays as it is: {}", e.getMessage());
+            LOG.warn("tunnel unchanged, cannot save the peer list: {}", e.getMessage());
             return false;
         }
     }
@@ -246,14 +246,14 @@ public final class Tunnel {
         try {
             device.make(key.orElseThrow(), plan.peers());
             if (!isMade) {
-                LOG.info("the tunnel to {} is there", names(plan.peers()));
+                LOG.info("tunnel to {} is set up", names(plan.peers()));
             }
             isMade = true;
             hasFailed = false;
         } catch (IOException e) {
             if (!hasFailed) {
                 LOG.error(
-                        "the tunnel to {} cannot be made, which is tried again each second: {}",
+                        "cannot set up the tunnel to {}, retrying every second: {}",
                         names(plan.peers()),
                         e.getMessage());
             }
@@ -271,7 +271,7 @@ public final class Tunnel {
         var contacts = TunnelDevice.contacts(tools);
         if (looks == LOOKS_UNTIL_MET && !isMet(contacts)) {
             LOG.error(
-                    "no other node answers by the tunnel. If one is up, let UDP port {} pass between all nodes",
+                    "no other node is responding through the tunnel. If any is up, allow UDP port {} between all nodes",
                     site.port());
         }
         for (var peer : plan.peers()) {
@@ -302,9 +302,9 @@ public final class Tunnel {
         }
         return Optional.of(
                 isMet(contacts)
-                        ? "Others answer by the encrypted tunnel. If a firewall has rules for single network cards, let in all that comes by "
+                        ? "Other nodes are responding through the encrypted tunnel. If the firewall has per-interface rules, allow all incoming traffic on "
                                 + TunnelDevice.NAME
-                        : "No other node answers by the encrypted tunnel: let UDP port %d pass between all nodes"
+                        : "No other node is responding through the encrypted tunnel. Allow UDP port %d between all nodes"
                                 .formatted(port));
     }
 
@@ -350,7 +350,7 @@ public final class Tunnel {
         if (next.peers().isEmpty() && !before.peers().isEmpty()) {
             TunnelDevice.remove(tools);
             isMade = false;
-            LOG.info("this node has no tunnel any more");
+            LOG.info("tunnel removed");
         } else if (!next.peers().equals(before.peers())) {
             make();
         }
@@ -378,13 +378,13 @@ public final class Tunnel {
                 key = nextKey;
                 nextKey = Optional.empty();
                 half = "";
-                LOG.info("this node has another key");
+                LOG.info("tunnel key rotated");
                 if (isMade) {
                     make();
                 }
             }
         } catch (IOException e) {
-            LOG.warn("this node keeps its key: {}", e.getMessage());
+            LOG.warn("tunnel key rotation failed, keeping the current key: {}", e.getMessage());
         }
     }
 
@@ -411,7 +411,7 @@ public final class Tunnel {
         boolean isSo = device.isLetThroughTo(peer, site.lifeline());
         if (!isSo && refused.add(peer.name())) {
             LOG.error(
-                    "{} has the tunnel, too, but what it gets by it is dropped, so this node speaks readably to it. Let in what comes by the device belay0 there",
+                    "{} drops packets that arrive through the tunnel, so traffic to it is not encrypted. Allow incoming traffic on belay0 on that node",
                     peer.name());
         }
         return isSo;

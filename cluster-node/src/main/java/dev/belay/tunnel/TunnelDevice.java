@@ -151,11 +151,11 @@ final class TunnelDevice {
                                 NAME));
         if (!process.ok() || !isThere()) {
             throw new IOException(
-                    "this kernel has no WireGuard (%s), and %s does not do its work: %s"
+                    "the kernel does not support WireGuard (%s), and %s failed: %s"
                             .formatted(oneLine(kernel.text()), program, oneLine(process.text())));
         }
         LOG.warn(
-                "this kernel has no WireGuard, so {} encrypts what nodes say to each other, at several times the processor time",
+                "kernel does not support WireGuard; encrypting cluster traffic with {}, which takes several times as much CPU time",
                 program);
     }
 
@@ -372,7 +372,7 @@ final class TunnelDevice {
             }
         } catch (IOException e) {
             LOG.warn(
-                    "sources are checked strictly here ({}), so this node may miss what comes by the tunnel until all nodes speak by it",
+                    "cannot relax strict reverse path filtering ({}); this node may drop tunnel traffic until all nodes use the tunnel",
                     e.getMessage());
         }
     }
@@ -424,7 +424,7 @@ final class TunnelDevice {
     private void must(String input, String... command) throws IOException {
         var answer = tools.run(input, List.of(command));
         if (!answer.ok()) {
-            throw new IOException("%s says: %s".formatted(command[0], oneLine(answer.text())));
+            throw new IOException("%s failed: %s".formatted(command[0], oneLine(answer.text())));
         }
     }
 

@@ -88,20 +88,20 @@ public final class TunnelFirewall {
             return;
         }
         if (!isClosed && !given.isEmpty()) {
-            LOG.warn("somebody changed the firewall, so Belay's ports were open for a moment");
+            LOG.warn("firewall rules were changed externally, so Belay's ports were briefly open");
         }
         boolean isDone =
                 isDone(
                         tools.run(rules, List.of("nft", "-f", "-")),
                         isClosed
-                                ? "Belay's ports are closed by old rules"
-                                : "Belay's ports stay open to all");
+                                ? "cannot update the rules that close Belay's ports"
+                                : "cannot close Belay's ports, which remain open to all");
         given = isDone ? rules : "";
     }
 
     /** Opens the ports if they are closed. */
     void open() {
-        if (!isClosed() || isDone(remove(tools), "Belay's ports stay closed")) {
+        if (!isClosed() || isDone(remove(tools), "cannot reopen Belay's ports")) {
             given = "";
         }
     }
@@ -116,9 +116,9 @@ public final class TunnelFirewall {
     private boolean isDone(SystemTools.Printed answer, String otherwise) {
         if (!answer.ok() && !hasFailed) {
             LOG.error(
-                    "{}, which is tried again each second: nft says {}",
+                    "{}; retrying every second. nft: {}",
                     otherwise,
-                    answer.text().strip().lines().findFirst().orElse("nothing"));
+                    answer.text().strip().lines().findFirst().orElse("no output"));
         }
         hasFailed = !answer.ok();
         return answer.ok();

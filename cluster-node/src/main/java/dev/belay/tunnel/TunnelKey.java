@@ -52,7 +52,7 @@ public final class TunnelKey {
             var text = Files.readString(file).strip();
             if (!isKey(text)) {
                 throw new IOException(
-                        "%s holds no key. Delete it, and the node makes another one"
+                        "%s does not contain a valid key. Delete it so that the node generates a new one"
                                 .formatted(file));
             }
             return new TunnelKey(Base64.getDecoder().decode(text));
@@ -95,7 +95,7 @@ public final class TunnelKey {
             agreement.doPhase(keys.generatePublic(new XECPublicKeySpec(curve, BASE)), true);
             return Base64.getEncoder().encodeToString(agreement.generateSecret());
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("this Java knows no X25519", e);
+            throw new IllegalStateException("this Java runtime does not support X25519", e);
         }
     }
 }

@@ -7,7 +7,7 @@ import java.util.regex.Pattern;
 /** What encrypts on this machine. It takes root to find out. */
 public record WireGuard(Engine engine, String why) {
     private static final String PROBE = "belay-probe";
-    private static final String NO_WG = "the program wg is missing";
+    private static final String NO_WG = "the wg command is missing";
 
     /** The answers that prove that WireGuard is unavailable. */
     private static final Pattern ABSENT =
@@ -43,13 +43,13 @@ public record WireGuard(Engine engine, String why) {
             tools.run("", List.of("ip", "link", "del", PROBE));
             return new WireGuard(Engine.KERNEL, "");
         }
-        var why = made.text().strip().lines().findFirst().orElse("it does not say why");
+        var why = made.text().strip().lines().findFirst().orElse("no reason given");
         if (!ABSENT.matcher(why).find()) {
             return new WireGuard(Engine.UNKNOWN, why);
         }
         return new WireGuard(
                 tools.run("", List.of(program, "--version")).ok() ? Engine.PROGRAM : Engine.NONE,
-                "the kernel has no WireGuard (%s)".formatted(why));
+                "the kernel does not support WireGuard (%s)".formatted(why));
     }
 
     public boolean works() {
@@ -60,7 +60,7 @@ public record WireGuard(Engine engine, String why) {
     public Optional<String> remedy() {
         return Optional.of(
                         why.equals(NO_WG)
-                                ? "Install the package wireguard-tools"
+                                ? "Install the wireguard-tools package"
                                 : "Use a kernel with WireGuard (Linux 5.6 or newer), or install wireguard-go")
                 .filter(_ -> !works());
     }

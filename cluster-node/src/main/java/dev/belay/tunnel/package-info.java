@@ -1,6 +1,6 @@
 /**
- * One encrypted tunnel (WireGuard) below all that nodes say to each other, at the addresses that
- * they have. No other part knows of it.
+ * The WireGuard tunnel that encrypts cluster traffic. Nodes keep their addresses, so the tunnel is
+ * transparent to the code that sends traffic through it.
  */
 @NullMarked
 package dev.belay.tunnel;

@@ -18,7 +18,7 @@ public final class BadConfiguration extends RuntimeException {
     private static String message(String file, List<String> mistakes) {
         return mistakes.size() == 1
                 ? file + ", " + mistakes.getFirst()
-                : "%s has %d mistakes:\n  %s"
+                : "%s has %d errors:\n  %s"
                         .formatted(file, mistakes.size(), String.join("\n  ", mistakes));
     }
 

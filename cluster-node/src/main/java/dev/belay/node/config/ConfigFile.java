@@ -70,7 +70,7 @@ public record ConfigFile(
             var own = parse(file, content, mistakes);
             return check(own, content.text(), file.toString(), mistakes);
         } catch (IOException _) {
-            mistakes.add(0, "expected a configuration, but there is no file that can be read");
+            mistakes.add(0, "the configuration file is missing or unreadable");
             throw new BadConfiguration(file.toString(), mistakes);
         }
     }

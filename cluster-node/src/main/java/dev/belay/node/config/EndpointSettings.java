@@ -52,7 +52,7 @@ final class EndpointSettings {
             mistakes.add(
                     config,
                     certificate.isPresent() ? CERTIFICATE : KEY,
-                    "expected %s, too, but it is not set"
+                    "%s must also be set"
                             .formatted(certificate.isPresent() ? KEY : CERTIFICATE));
             return Optional.empty();
         }
@@ -76,7 +76,7 @@ final class EndpointSettings {
             mistakes.addForNow(config, path, String.valueOf(e.getMessage()));
         } catch (IOException e) {
             // Its message is often only the file's name.
-            mistakes.addForNow(config, path, "expected a readable file, but: " + e);
+            mistakes.addForNow(config, path, "cannot read the file: " + e);
         }
         return Optional.empty();
     }

@@ -41,7 +41,7 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
     static FenceAgents read(
             Config config, Optional<NodeDirectory> nodes, boolean isListed, Mistakes mistakes) {
         if (!(config.getValue(AGENTS) instanceof ConfigObject all)) {
-            mistakes.add(config, AGENTS, "expected { <server> { program = … } }");
+            mistakes.add(config, AGENTS, "must have the form { <server> { program = … } }");
             return new FenceAgents(Map.of(), List.of());
         }
         var agents = new HashMap<ServerName, FenceAgentSettings>();
@@ -53,7 +53,7 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
                                 name(entry.getKey(), entry.getValue(), mistakes)
                                         .ifPresent(server -> agents.put(server, read)));
             } else {
-                mistakes.add(config, path, "expected { program = … }");
+                mistakes.add(config, path, "must have the form { program = … }");
             }
         }
         var others = nodes.map(known -> forNobody(all, known)).orElse(List.of());
@@ -100,7 +100,7 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
                                 mistakes.add(
                                         config,
                                         path(AGENTS, name),
-                                        "there is no such server in belay.cluster.nodes. Did you mean %s?"
+                                        "no such server in belay.cluster.nodes. Did you mean %s?"
                                                 .formatted(meant))));
     }
 
@@ -111,12 +111,12 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
                 mistakes.add(
                         config,
                         path(path, key),
-                        "a fence agent has 'program', 'timeout' and 'options'; what the program shall be told belongs into 'options'");
+                        "unknown setting. A fence agent takes 'program', 'timeout' and 'options'; put the agent's parameters in 'options'");
             }
         }
         var program = path(path, PROGRAM);
         if (!config.hasPath(program) || config.getString(program).isBlank()) {
-            mistakes.add(agent.origin(), program + ": expected a program, but there is none");
+            mistakes.add(agent.origin(), program + ": a program is required");
             return Optional.empty();
         }
         return Optional.of(
@@ -137,7 +137,7 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
         }
         var timeout = config.getDuration(path);
         if (!timeout.isPositive()) {
-            mistakes.add(config, path, "expected a time such as 60s, but it is none");
+            mistakes.add(config, path, "must be a positive duration, such as 60s");
         }
         return timeout;
     }
@@ -148,7 +148,7 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
             return options;
         }
         if (!(config.getValue(path) instanceof ConfigObject all)) {
-            mistakes.add(config, path, "expected { <option> = <value> }");
+            mistakes.add(config, path, "must have the form { <option> = <value> }");
             return options;
         }
         for (var entry : all.entrySet()) {
@@ -161,7 +161,7 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
             // Of a number, too, this is the text in the file: 0123 is not 123 to who reads it.
             var value = isText ? config.getString(option) : "";
             if (!isText || value.lines().count() > 1) {
-                mistakes.add(entry.getValue().origin(), option + ": expected a text of one line");
+                mistakes.add(entry.getValue().origin(), option + ": must be a single-line string");
             }
             options.put(entry.getKey(), value);
         }

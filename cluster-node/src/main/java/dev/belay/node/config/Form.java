@@ -37,7 +37,7 @@ interface Form {
                 all.contains(text)
                         ? Optional.empty()
                         : Optional.of(
-                                "expected %s, but found %s"
+                                "must be %s, not %s"
                                         .formatted(
                                                 String.join(" or ", words), Mistakes.shown(text)));
     }
@@ -47,7 +47,7 @@ interface Form {
                 text.isEmpty() || text.matches("https?://[^\\s/?#]+([/?#]\\S*)?")
                         ? Optional.empty()
                         : Optional.of(
-                                "expected an address like \"https://example.org/hook\", but found "
+                                "must be a URL such as \"https://example.org/hook\", not "
                                         + Mistakes.shown(text));
     }
 
@@ -61,7 +61,7 @@ interface Form {
                                                         "[A-Za-z0-9.!#$%&'*+/=?^_`{|}~-]+@[A-Za-z0-9.-]+"))
                         ? Optional.empty()
                         : Optional.of(
-                                "expected addresses like \"ops@example.org, boss@example.org\", but found "
+                                "must be email addresses such as \"ops@example.org, boss@example.org\", not "
                                         + Mistakes.shown(text));
     }
 
@@ -71,7 +71,7 @@ interface Form {
                 all.contains(text)
                         ? Optional.empty()
                         : Optional.of(
-                                "expected on or off, but found %s".formatted(Mistakes.shown(text)));
+                                "must be on or off, not %s".formatted(Mistakes.shown(text)));
     }
 
     /** What QEMU takes in small letters only. */
@@ -80,7 +80,7 @@ interface Form {
         return text -> {
             var small = text.toLowerCase(Locale.ROOT);
             return known.matcher(text).matches() && !text.equals(small)
-                    ? Optional.of("QEMU knows no %s: write %s".formatted(text, small))
+                    ? Optional.of("QEMU does not recognize %s; use %s".formatted(text, small))
                     : Optional.empty();
         };
     }

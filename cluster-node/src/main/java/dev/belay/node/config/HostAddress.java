@@ -57,13 +57,13 @@ public final class HostAddress {
         return faultOfNode(text)
                 .or(() ->
                         isLoopback(text)
-                                ? Optional.of("by %s each machine means itself".formatted(text))
+                                ? Optional.of("%s is a loopback address, which other nodes cannot reach".formatted(text))
                                 : Optional.empty());
     }
 
     /** What is wrong with the address of a node on the cluster's network. */
     static Optional<String> faultOfNode(String text) {
-        return fault(text, "its port is belay.cluster.port, for all nodes")
+        return fault(text, "set the port for all nodes in belay.cluster.port")
                 .or(() ->
                         literal(text)
                                 .filter(address ->
@@ -73,33 +73,33 @@ public final class HostAddress {
                                                 || (address instanceof Inet6Address
                                                         && address.isLinkLocalAddress()))
                                 .map(_ ->
-                                        "expected the node's own address on the cluster's network, but %s is none by which others reach it"
+                                        "other nodes cannot connect to %s; use the node's own address on the cluster network"
                                                 .formatted(text)));
     }
 
     /** What is wrong with the address on which the admin endpoint answers. */
     static Optional<String> faultOfEndpoint(String text) {
         return text.equals("*")
-                ? Optional.of("write 0.0.0.0 to answer on all addresses")
-                : fault(text, "its port is belay.http.port");
+                ? Optional.of("use 0.0.0.0 to listen on all addresses")
+                : fault(text, "set the port in belay.http.port");
     }
 
     /** What is wrong with the name of a mail server; there may be none. */
     static Optional<String> faultOfMailServer(String text) {
         return text.isEmpty()
                 ? Optional.empty()
-                : fault(text, "its port is belay.alerts.mail.port");
+                : fault(text, "set the port in belay.alerts.mail.port");
     }
 
     private static Optional<String> fault(String text, String port) {
         var withPort = WITH_PORT.matcher(text);
         if (withPort.matches()) {
-            return Optional.of("write %s alone: %s".formatted(withPort.group(1), port));
+            return Optional.of("use %s without a port; %s".formatted(withPort.group(1), port));
         }
         var withPrefix = WITH_PREFIX.matcher(text);
         if (withPrefix.matches()) {
             return Optional.of(
-                    "write %s alone, without the network's size".formatted(withPrefix.group(1)));
+                    "use %s without a prefix length or netmask".formatted(withPrefix.group(1)));
         }
         boolean isRight =
                 text.contains(":")
@@ -110,7 +110,7 @@ public final class HostAddress {
         return isRight
                 ? Optional.empty()
                 : Optional.of(
-                        "expected an IP address such as 10.0.0.11, or a name, but found "
+                        "must be a host name or an IP address such as 10.0.0.11, not "
                                 + Mistakes.shown(text));
     }
 

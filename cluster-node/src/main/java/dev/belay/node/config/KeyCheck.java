@@ -60,8 +60,8 @@ final class KeyCheck {
         boolean isMistyped =
                 Spelling.nearest(word.toLowerCase(Locale.ROOT), List.of(BELAY)).isPresent();
         return isMistyped
-                ? "nobody reads '%s': write belay".formatted(word)
-                : "'%s' stands outside of belay { }, where nobody reads it: move it between these braces, or leave it out"
+                ? "unknown section '%s'. Did you mean belay?".formatted(word)
+                : "'%s' has no effect outside belay { }. Move it inside the braces or remove it"
                         .formatted(word);
     }
 
@@ -84,7 +84,7 @@ final class KeyCheck {
                                 mistakes.add(
                                         value.origin(), path + variable(value) + ": " + fault));
             } else {
-                mistakes.add(value.origin(), path + ": expected a single value");
+                mistakes.add(value.origin(), path + ": must be a single value");
             }
         } else if (!KnownKeys.isStructured(key)) {
             if (value instanceof ConfigObject group && !group.isEmpty()) {
@@ -93,8 +93,8 @@ final class KeyCheck {
                 mistakes.add(
                         value.origin(),
                         KnownKeys.isGroup(key)
-                                ? path + ": expected settings in braces"
-                                : "there is no " + path + KnownKeys.meant(key));
+                                ? path + ": must be a block of settings in braces"
+                                : "unknown setting " + path + KnownKeys.meant(key));
             }
         }
     }
@@ -115,7 +115,7 @@ final class KeyCheck {
         return System.getenv().entrySet().stream()
                 .filter(one -> one.getKey().startsWith("BELAY_") && one.getValue().equals(text))
                 .findFirst()
-                .map(one -> " (from the variable %s)".formatted(one.getKey()))
+                .map(one -> " (from environment variable %s)".formatted(one.getKey()))
                 .orElse("");
     }
 }

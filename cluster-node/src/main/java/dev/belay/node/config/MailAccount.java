@@ -86,7 +86,7 @@ public record MailAccount(
             mistakes.add(
                     config,
                     GROUP + "tls",
-                    "expected starttls or on, as others could read the password on its way to "
+                    "must be starttls or on; otherwise the password is sent unencrypted to "
                             + server);
         }
     }
@@ -103,7 +103,7 @@ public record MailAccount(
             mistakes.add(
                     config,
                     GROUP + (hasOne ? one : other),
-                    "expected %s%s, too, but it is not set".formatted(GROUP, hasOne ? other : one));
+                    "%s%s must also be set".formatted(GROUP, hasOne ? other : one));
         }
     }
 

@@ -17,7 +17,7 @@ final class Mebibytes implements Form {
         var memory = WITH_UNIT.matcher(text.strip());
         return memory.matches()
                 ? Optional.of(
-                        "it is in MiB and has no unit: write %d instead of %s"
+                        "the value is in MiB and takes no unit; use %d instead of %s"
                                 .formatted(
                                         Long.parseLong(memory.group(1)) << shift(memory.group(2)),
                                         text.strip()))

@@ -36,7 +36,7 @@ public final class Networks {
     }
 
     static void check(Config config, Mistakes mistakes) {
-        check(config, UPLINKS, "the name of a network card", CARD.asMatchPredicate(), mistakes);
+        check(config, UPLINKS, "a NIC name", CARD.asMatchPredicate(), mistakes);
         check(config, GATEWAYS, "an IPv4 address", HostAddress::isIpv4, mistakes);
     }
 
@@ -47,14 +47,14 @@ public final class Networks {
             Predicate<String> isRight,
             Mistakes mistakes) {
         if (!(config.getValue(key) instanceof ConfigObject bridges)) {
-            mistakes.add(config, key, "expected { <bridge> = %s }".formatted(expected));
+            mistakes.add(config, key, "must have the form { <bridge> = %s }".formatted(expected));
             return;
         }
         bridges.forEach((bridge, value) -> {
             if (!(value.unwrapped() instanceof String text && isRight.test(text))) {
                 mistakes.add(
                         value.origin(),
-                        "%s.%s: expected %s, but found %s"
+                        "%s.%s: must be %s, not %s"
                                 .formatted(key, bridge, expected, Mistakes.shown(value.render())));
             }
         });

@@ -68,14 +68,14 @@ final class NodeList {
             mistakes.add(
                     config,
                     SELF,
-                    "this node joined its cluster as %s. Take the setting out"
+                    "this node joined its cluster as %s. Remove the setting"
                             .formatted(roster.self()));
             return Optional.empty();
         }
         if (roster.nodes().stream().noneMatch(node -> node.name().equals(roster.self()))) {
             mistakes.add(
                     0,
-                    "%s was removed from its cluster. To let this machine join again under another name, empty %s first; see belay join --help"
+                    "%s was removed from its cluster. To rejoin under a different name, empty %s first; see belay join --help"
                             .formatted(roster.self(), config.getString("belay.node.data-dir")));
             return Optional.empty();
         }
@@ -93,12 +93,12 @@ final class NodeList {
         if (!isNamed) {
             mistakes.add(
                     0,
-                    "expected this node's name in %s, or in the variable BELAY_NODE_NAME, but there is none"
+                    "the node name is missing. Set %s or the environment variable BELAY_NODE_NAME"
                             .formatted(SELF));
         }
         var list = config.getValue(NODES);
         if (list.valueType() != ConfigValueType.LIST) {
-            mistakes.add(config, NODES, "expected a list of nodes in brackets [ ]");
+            mistakes.add(config, NODES, "must be a list of nodes in brackets [ ]");
             return Optional.empty();
         }
         var values = config.getList(NODES);
@@ -106,14 +106,14 @@ final class NodeList {
             mistakes.add(
                     0,
                     NODES
-                            + " is missing: name all nodes of the cluster there, the same on each of them. Or found a cluster without a list: belay init");
+                            + " is missing. List all nodes there, identically on every node, or create a cluster without a static list: belay init");
             return Optional.empty();
         }
         if (RosterCopy.isIn(Path.of(config.getString("belay.node.data-dir")))) {
             mistakes.add(
                     config,
                     NODES,
-                    "this node's cluster keeps its own list of nodes, as it began with belay init. Take the setting out");
+                    "this cluster was created with belay init and manages its own node list. Remove the setting");
             return Optional.empty();
         }
         var entries = values.stream().flatMap(value -> entry(value).stream()).toList();
@@ -131,7 +131,7 @@ final class NodeList {
         if (value.valueType() != ConfigValueType.OBJECT) {
             mistakes.add(
                     value.origin(),
-                    NODES + ": expected { name = …, address = …, role = server } for each node");
+                    NODES + ": each node must have the form { name = …, address = …, role = server }");
             return Optional.empty();
         }
         var entry = value.atKey("node").getConfig("node");
@@ -181,7 +181,7 @@ final class NodeList {
 
     private static Optional<String> fault(Config entry, String key, ConfigValue value) {
         if (!KEYS.contains(key)) {
-            return Optional.of("a node has no '%s'%s".formatted(key, meant(key)));
+            return Optional.of("unknown node setting '%s'%s".formatted(key, meant(key)));
         }
         var text =
                 switch (value.valueType()) {
@@ -197,16 +197,16 @@ final class NodeList {
                     case VOTER -> Form.onOrOff().fault(text);
                     default -> Optional.<String>empty();
                 };
-        return fault.map(what -> "%s of a node: %s".formatted(key, what));
+        return fault.map(what -> "node %s: %s".formatted(key, what));
     }
 
     private static String meant(String key) {
         if (key.equals("port")) {
-            return ": belay.cluster.port is that of all nodes";
+            return "; set the port for all nodes in belay.cluster.port";
         }
         return Spelling.nearest(key.toLowerCase(Locale.ROOT), KEYS)
-                .map(": write %s"::formatted)
-                .orElse(": it has " + String.join(", ", KEYS));
+                .map(". Did you mean %s?"::formatted)
+                .orElse("; valid settings are " + String.join(", ", KEYS));
     }
 
     private static Optional<String> faultOfName(String text) {
@@ -223,7 +223,7 @@ final class NodeList {
             mistakes.add(
                     config,
                     NODES,
-                    "expected at most %d nodes, but found %d. Set up a second cluster for the others"
+                    "at most %d nodes are supported, but %d are listed. Set up a second cluster for the rest"
                             .formatted(MOST, entries.size()));
             return false;
         }
@@ -232,12 +232,12 @@ final class NodeList {
             mistakes.add(
                     config,
                     NODES,
-                    "expected 3 or 5 voters (1 for a trial), but found %d. %s"
+                    "must have 3 or 5 voters (or 1 for testing), not %d. %s"
                             .formatted(
                                     voters,
                                     voters == 2
                                             ? "Add a witness on a third machine"
-                                            : "Write voter = false for the others"));
+                                            : "Set voter = false on the remaining nodes"));
             return false;
         }
         return true;
@@ -277,7 +277,7 @@ final class NodeList {
         inner.forEach(entry ->
                 mistakes.add(
                         entry.from().origin(),
-                        "%s: by %s each machine means itself. Write the address that %s has on the cluster's network"
+                        "%s: %s is a loopback address. Use the address of %s on the cluster network"
                                 .formatted(NODES, entry.node().address(), entry.node().name())));
         return inner.isEmpty();
     }
@@ -291,7 +291,7 @@ final class NodeList {
         var nearest = Spelling.nearest(name.toLowerCase(Locale.ROOT), names);
         mistakes.add(
                 config.getValue(SELF).origin(),
-                "%s: %s is none of the nodes in %s, which are %s%s"
+                "%s: %s is not listed in %s (%s)%s"
                         .formatted(
                                 SELF,
                                 Mistakes.shown(name),

@@ -50,12 +50,12 @@ final class OwnName {
         return isTrial
                 ? Optional.empty()
                 : Optional.of(
-                        "%s is %s on this machine, where no other node reaches it. Write the address that it has on the cluster's network, or correct /etc/hosts"
+                        "%s resolves to %s on this machine, which other nodes cannot reach. Use the node's address on the cluster network, or fix /etc/hosts"
                                 .formatted(
                                         self.address(),
                                         lookup.apply(self.address())
                                                 .map(InetAddress::getHostAddress)
-                                                .orElse("itself")));
+                                                .orElse("a loopback address")));
     }
 
     private static boolean isIp(Node node) {

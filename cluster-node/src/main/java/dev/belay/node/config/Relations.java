@@ -61,7 +61,7 @@ final class Relations {
             mistakes.add(
                     config,
                     key,
-                    "this is for clusters that began with belay init. Here each node says in belay.cluster.nodes whether it votes. Take the setting out");
+                    "applies only to clusters created with belay init. In this cluster, belay.cluster.nodes defines the voters. Remove the setting");
         }
     }
 
@@ -77,19 +77,19 @@ final class Relations {
             mistakes.add(
                     config,
                     key,
-                    "expected an absolute path, but found " + Mistakes.shown(configured));
+                    "must be an absolute path, not " + Mistakes.shown(configured));
         } else if (data.startsWith(disks.normalize())) {
             mistakes.add(
                     config,
                     key,
-                    "expected a folder of its own, on another disk, but %s has the node's data in it (belay.node.data-dir is %s). Leave disks-dir out to have all on one disk"
+                    "must be a dedicated directory on another disk, but %s contains the node's data (belay.node.data-dir is %s). Remove disks-dir to keep everything on one disk"
                             .formatted(disks.normalize(), data));
         } else if (disks.normalize().startsWith(data)
                 && TAKEN.contains(data.relativize(disks.normalize()).getName(0).toString())) {
             mistakes.add(
                     config,
                     key,
-                    "expected a folder of its own, but the node keeps other things in %s"
+                    "must be a dedicated directory, but the node stores other data in %s"
                             .formatted(disks.normalize()));
         }
     }
@@ -103,7 +103,7 @@ final class Relations {
                 mistakes.add(
                         config,
                         key,
-                        "%d is that of %s, too. Choose another one, the same on all nodes"
+                        "port %d is already used by %s. Choose another port, the same on all nodes"
                                 .formatted(config.getInt(key), other));
             }
         }
@@ -116,7 +116,7 @@ final class Relations {
                 mistakes.add(
                         config,
                         key,
-                        "expected less than belay.lease.duration, but found %d ms and %d ms"
+                        "%d ms must be less than belay.lease.duration (%d ms)"
                                 .formatted(time(key).toMillis(), lease.toMillis()));
             }
         }
@@ -129,7 +129,7 @@ final class Relations {
             mistakes.add(
                     config,
                     "belay.journal.election-timeout-min",
-                    "expected less than belay.journal.election-timeout-max, but found %d ms and %d ms"
+                    "%d ms must be less than belay.journal.election-timeout-max (%d ms)"
                             .formatted(shortest.toMillis(), longest.toMillis()));
         }
     }
@@ -145,7 +145,7 @@ final class Relations {
             mistakes.add(
                     config,
                     "belay.lockstep.silence",
-                    "expected from 1 ms to half of belay.lease.duration, but found %d ms and %d ms"
+                    "%d ms is out of range; must be between 1 ms and half of belay.lease.duration, which is %d ms"
                             .formatted(silence.toMillis(), lease.toMillis()));
         }
         var ofMirrors = time("belay.mirror.silence");
@@ -153,7 +153,7 @@ final class Relations {
             mistakes.add(
                     config,
                     "belay.mirror.silence",
-                    "expected at least %d ms, but found %d ms"
+                    "must be at least %d ms, not %d ms"
                             .formatted(SHORTEST_SILENCE.toMillis(), ofMirrors.toMillis()));
         }
     }
@@ -165,7 +165,7 @@ final class Relations {
             mistakes.add(
                     config,
                     "belay.lockstep.checkpoint-delay-min",
-                    "expected from 1 ms up to belay.lockstep.checkpoint-delay-max, but found %d ms and %d ms"
+                    "%d ms is out of range; must be between 1 ms and belay.lockstep.checkpoint-delay-max (%d ms)"
                             .formatted(shortest.toMillis(), longest.toMillis()));
         }
     }

@@ -74,7 +74,7 @@ public record RosterCopy(
                             config.getConfigList("nodes").stream().map(RosterCopy::seat).toList()));
         } catch (ConfigException | IllegalArgumentException e) {
             throw new IOException(
-                    "Expected the list of this cluster's nodes in %s, but: %s"
+                    "Invalid node list in %s: %s"
                             .formatted(file, e.getMessage()),
                     e);
         }

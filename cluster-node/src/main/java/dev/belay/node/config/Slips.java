@@ -72,7 +72,7 @@ final class Slips {
             switch (token.kind()) {
                 case WORD, QUOTED -> words.add(token);
                 case UNCLOSED -> {
-                    refused.add(token.line(), "a double quote is missing at the end of the text");
+                    refused.add(token.line(), "missing closing double quote");
                     words.add(token);
                 }
                 case COMMENT -> comment(token);
@@ -83,7 +83,7 @@ final class Slips {
         end();
         // A comment or a text that was begun by mistake takes the rest of its line, braces too.
         if (!open.isEmpty() && refused.isEmpty() && misread.isEmpty()) {
-            refused.add(open.peek().line(), "the %s is never closed".formatted(open.peek().sign()));
+            refused.add(open.peek().line(), "unclosed %s".formatted(open.peek().sign()));
         }
     }
 
@@ -99,9 +99,9 @@ final class Slips {
     private void open(Token token) {
         boolean isInObject = !open.isEmpty() && !open.peek().isList();
         if (isInObject && !isValue && words.isEmpty()) {
-            refused.add(open.pop().line(), "the { is never closed");
+            refused.add(open.pop().line(), "unclosed {");
         } else if (open.isEmpty() && !isValue && token.is("[")) {
-            refused.add(token.line(), "expected belay { … } around all settings, but found [");
+            refused.add(token.line(), "unexpected [; all settings must be inside belay { … }");
         }
         open.push(new Open(token.text(), token.line(), isValue ? key : joined()));
         next();
@@ -115,11 +115,11 @@ final class Slips {
         boolean isList = token.is("]");
         if (open.isEmpty()) {
             refused.add(
-                    token.line(), "there is nothing that this %s closes".formatted(token.text()));
+                    token.line(), "unmatched %s".formatted(token.text()));
             return;
         }
         if (open.peek().isList() != isList) {
-            refused.add(open.peek().line(), "the %s is never closed".formatted(open.peek().sign()));
+            refused.add(open.peek().line(), "unclosed %s".formatted(open.peek().sign()));
             open.pop();
         }
         open.poll();
@@ -144,13 +144,13 @@ final class Slips {
         }
         var last = words.isEmpty() ? token : words.getLast();
         if (words.size() > 1 && !last.touches()) {
-            refused.add(token.line(), "a comma is missing before '%s'".formatted(last.text()));
+            refused.add(token.line(), "missing comma before '%s'".formatted(last.text()));
             words.removeLast();
             value();
             key = last.text();
             words.clear();
         } else {
-            refused.add(token.line(), quote("it has a " + token.text()));
+            refused.add(token.line(), quote("it contains " + token.text()));
             words.add(token);
         }
     }
@@ -162,7 +162,7 @@ final class Slips {
             misread.add(
                     token.line(),
                     quote(
-                            "what follows its %s is a comment otherwise"
+                            "otherwise %s starts a comment"
                                     .formatted(token.text().startsWith("#") ? "#" : "//")));
         }
     }
@@ -185,12 +185,12 @@ final class Slips {
     private String noSetting() {
         var first = words.getFirst().text();
         return NUMBER.matcher(first).matches()
-                ? "%s after a comma is no setting: a number has no comma in it".formatted(first)
-                : "an equals sign is missing behind '%s'".formatted(first);
+                ? "unexpected %s after a comma; numbers cannot contain commas".formatted(first)
+                : "missing equals sign after '%s'".formatted(first);
     }
 
     private String noValue() {
-        return "'%s' has no value. If it has a # or //, put it in double quotes; if settings follow, put them in braces"
+        return "'%s' has no value. If the value contains # or //, put it in double quotes; if nested settings follow, put them in braces"
                 .formatted(key);
     }
 
@@ -203,17 +203,17 @@ final class Slips {
         if (first.kind() == Kind.WORD
                 && last.kind() == Kind.WORD
                 && isQuoted(first.text(), last.text())) {
-            misread.add(first.line(), quote("other quotes are part of the text"));
+            misread.add(first.line(), quote("other quotation marks become part of the value"));
         }
         for (var word : words) {
             if (word.text().indexOf(NO_LETTER) >= 0) {
                 misread.add(
                         word.line(),
-                        "the value of '%s' is not UTF-8: save the file as that".formatted(key));
+                        "the value of '%s' is not valid UTF-8. Save the file as UTF-8".formatted(key));
             }
             var reserved = RESERVED.matcher(word.text());
             if (word.kind() == Kind.WORD && reserved.find()) {
-                refused.add(word.line(), quote("it has a " + reserved.group()));
+                refused.add(word.line(), quote("it contains " + reserved.group()));
             }
         }
     }

@@ -52,7 +52,7 @@ record Span(long plainFrom, boolean wholeSeconds) implements Form {
     public Optional<String> fault(String text) {
         var parts = NUMBER_AND_UNIT.matcher(text.strip());
         if (!parts.matches()) {
-            return Optional.of("expected a time such as 30s, but found " + Mistakes.shown(text));
+            return Optional.of("must be a duration such as 30s, not " + Mistakes.shown(text));
         }
         var number = parts.group(1);
         var unit = parts.group(2);
@@ -60,13 +60,13 @@ record Span(long plainFrom, boolean wholeSeconds) implements Form {
             return isOfMillis(Double.parseDouble(number))
                     ? Optional.empty()
                     : Optional.of(
-                            "%s without a unit would be milliseconds: write %1$ss"
+                            "%s without a unit means milliseconds; use %1$ss"
                                     .formatted(number));
         }
         return isKnown(text)
                 ? Optional.empty()
                 : Optional.of(
-                        "there is no unit '%s': write %s%s"
+                        "unknown unit '%s'; use %s%s"
                                 .formatted(unit, number, meant(unit.toLowerCase(Locale.ROOT))));
     }
 

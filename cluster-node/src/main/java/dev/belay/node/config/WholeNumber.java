@@ -15,16 +15,16 @@ record WholeNumber(long least, long most) implements Form {
             return number >= least && number <= most
                     ? Optional.empty()
                     : Optional.of(
-                            "expected a number from %d to %d, but found %d"
+                            "must be between %d and %d, not %d"
                                     .formatted(least, most, number));
         }
         var thousands = POINT.matcher(text.strip());
         return Optional.of(
-                "expected a whole number, but found %s%s"
+                "must be an integer, not %s%s"
                         .formatted(
                                 Mistakes.shown(text),
                                 thousands.matches()
-                                        ? ": write " + text.strip().replaceAll("[^0-9]", "")
+                                        ? "; use " + text.strip().replaceAll("[^0-9]", "")
                                         : ""));
     }
 }

@@ -1,6 +1,6 @@
 /**
- * Reads a node's configuration file, and finds all that is wrong in it: with the line, and with
- * what to write instead.
+ * Reads and validates a node's configuration file. Reports every error, with its line number and a
+ * suggested fix.
  */
 @NullMarked
 package dev.belay.node.config;
