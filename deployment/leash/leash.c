@@ -313,7 +313,7 @@ static const char *wake(const char *text) {
 // For a machine whose clock stood still: how much is left of the lease nobody there can tell.
 static const char *pause_now(void) {
     if (state != RUNNING) return too_late();
-    if (!pausable) return "refused: it may not be paused";
+    if (!pausable) return "refused: not pausable";
     state = PAUSED;
     strikes = 0;
     stop_child();
@@ -321,7 +321,7 @@ static const char *pause_now(void) {
 }
 
 static const char *may_be_paused(bool may) {
-    if (may && kill_group) return "refused: nobody sees whether its group stands";
+    if (may && kill_group) return "refused: cannot verify that a process group is paused";
     pausable = may;
     if (state == RUNNING) set_timer();
     enforce();
@@ -449,7 +449,7 @@ static int connect_to(const char *path) {
 
 static int open_door(void) {
     struct sockaddr_un a = address(socket_path);
-    if (connect_to(socket_path) >= 0) fail("another leash answers at %s", socket_path);
+    if (connect_to(socket_path) >= 0) fail("another watchdog is already listening at %s", socket_path);
     struct stat old;
     if (errno == ECONNREFUSED && lstat(socket_path, &old) == 0 && S_ISSOCK(old.st_mode))
         unlink(socket_path); // what a killed leash left
@@ -505,7 +505,7 @@ static int open_lifeline(void) {
         && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) == 0
         && bind(fd, to, to == (struct sockaddr *)&v4 ? sizeof v4 : sizeof v6) == 0 && listen(fd, CLIENTS) == 0)
         return fd;
-    dprintf(2, "belay-leash: no lifeline at %s: %s\n", lifeline_address, to ? strerror(errno) : "expected ADDRESS:PORT");
+    dprintf(2, "belay-leash: cannot open liveness port %s: %s\n", lifeline_address, to ? strerror(errno) : "expected ADDRESS:PORT");
     if (fd >= 0) close(fd);
     return -1;
 }
@@ -555,7 +555,7 @@ static int start(char **program) {
     if (leash < 0) fail("fork: %s", strerror(errno));
     if (leash == 0) _exit(hold(door, report[1], program));
     close(report[1]);
-    if (read(report[0], &error, sizeof error) != sizeof error) fail("the leash died while starting (log: %s)", log_path);
+    if (read(report[0], &error, sizeof error) != sizeof error) fail("the watchdog exited during startup (log: %s)", log_path);
     if (error) fail("cannot run %s: %s", program[0], strerror(error));
     return 0;
 }
@@ -567,12 +567,12 @@ static int tell(const char *path, char **words) {
         strcat(strcat(line, *words), words[1] ? " " : "\n");
     }
     int fd = connect_to(path);
-    if (fd < 0) fail("no leash answers at %s: %s", path, strerror(errno));
+    if (fd < 0) fail("cannot connect to the watchdog at %s: %s", path, strerror(errno));
     struct timeval patience = {.tv_sec = 2};
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
     send(fd, line, strlen(line), MSG_NOSIGNAL);
     ssize_t n = recv(fd, reply, sizeof reply - 1, 0);
-    if (n <= 0) fail("the leash at %s did not answer", path);
+    if (n <= 0) fail("the watchdog at %s did not respond", path);
     reply[n] = 0;
     fputs(reply, stdout);
     return !strncmp(reply, "refused", 7) || !strncmp(reply, "error", 5) ? 2 : 0;
@@ -593,9 +593,9 @@ int main(int count, char **word) {
         else if (!strcmp(*word, "--lifeline")) lifeline_address = value(&word);
         else if (!strcmp(*word, "--also-kill-group")) kill_group = true;
         else if (!strcmp(*word, "--deadline")) {
-            if (!parse_time(value(&word), &deadline)) fail("%s is a time in ns", "--deadline");
+            if (!parse_time(value(&word), &deadline)) fail("%s must be a time in ns", "--deadline");
         } else if (!strcmp(*word, "--kill-budget")) {
-            if (!parse_time(value(&word), &ms)) fail("%s is a number of ms", "--kill-budget");
+            if (!parse_time(value(&word), &ms)) fail("%s must be a duration in ms", "--kill-budget");
             kill_budget = ms * 1000000;
         } else if (!strcmp(*word, "--tell")) {
             const char *path = value(&word);

@@ -208,7 +208,7 @@ extending_too_late_is_refused() {
   kill -CONT "$leash_pid"
   check "it kills at once when it goes on" soon ended
   wait $! || true
-  check "… and refuses what waited meanwhile" grep -q -e refused -e "did not answer" "$lab/late"
+  check "… and refuses what waited meanwhile" grep -q -e refused -e "did not respond" "$lab/late"
   check "the end is recorded" soon recorded expired
 }
 

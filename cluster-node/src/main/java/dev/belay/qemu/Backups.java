@@ -48,12 +48,12 @@ record Backups(SharedParts shared, Pairs pairs) {
         var vm = job.disks().vm();
         if (shared.saved().size() >= MOST) {
             throw new HypervisorException(
-                    "%d backups are in progress there; try again when one is done".formatted(MOST),
+                    "%d backups are already running on that server; try again when one has finished".formatted(MOST),
                     true);
         }
         if (!shared.saved().add(vm)) {
             throw new HypervisorException(
-                    "a backup of '%s' is already in progress; wait for it".formatted(vm), false);
+                    "a backup of '%s' is already in progress; wait for it to finish".formatted(vm), false);
         }
         Runnable release = () -> shared.saved().remove(vm);
         return Backup.begin(
@@ -126,7 +126,7 @@ record Backups(SharedParts shared, Pairs pairs) {
                                 });
         if (!taken) {
             throw new HypervisorException(
-                    "'%s' is just being copied or moved; try again in a moment"
+                    "'%s' is syncing or migrating; try again in a moment"
                             .formatted(right.vm()),
                     true);
         }
@@ -135,7 +135,7 @@ record Backups(SharedParts shared, Pairs pairs) {
     private void refuseIfItTakesOver(RunRight right) {
         if (pairs.find(right).filter(half -> !half.loss().isTrusted()).isPresent()) {
             throw new HypervisorException(
-                    "'%s' has just lost its other server; try again in a moment"
+                    "'%s' has just lost its peer server; try again in a moment"
                             .formatted(right.vm()),
                     true);
         }

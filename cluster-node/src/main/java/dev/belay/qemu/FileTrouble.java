@@ -32,22 +32,22 @@ final class FileTrouble {
         if (OF_A_PROCESS.stream().anyMatch(file.normalize()::startsWith)) {
             return Optional.of(
                     shown
-                            + " is no file of this server: each program sees its own there. Write what you mean into a file, and name that.");
+                            + " is a per-process path that the node cannot use. Save the data to a regular file and specify that file.");
         }
         if (!Files.exists(file)) {
             return Optional.of(shown + missing(file));
         }
         if (Files.isDirectory(file)) {
-            return Optional.of(shown + " is a folder. Name a file in it.");
+            return Optional.of(shown + " is a directory. Specify a file.");
         }
         if (!Files.isRegularFile(file) && !isDisk(file)) {
             return Optional.of(
-                    shown + " is a pipe or the like. Write what comes from it into a file.");
+                    shown + " is a pipe or other special file. Save its contents to a regular file.");
         }
         return Files.isReadable(file)
                 ? Optional.empty()
                 : Optional.of(
-                        "%s cannot be read by this node: it belongs to %s. Let others read it: chmod a+r %s. In a container, the capability DAC_OVERRIDE does, too."
+                        "%s is not readable by this node: it is owned by %s. Grant read access: chmod a+r %s. In a container, you can add the DAC_OVERRIDE capability instead."
                                 .formatted(shown, owner(file), Tool.word(file.toString())));
     }
 
@@ -66,31 +66,31 @@ final class FileTrouble {
                         .findFirst()
                         .filter(folder -> !Files.isExecutable(folder));
         if (closed.isPresent()) {
-            return " cannot be reached by this node: %s belongs to %s. Let others in: chmod a+x %s"
+            return " is not accessible to this node: %s is owned by %s. Grant access: chmod a+x %s"
                     .formatted(
                             closed.get(), owner(closed.get()), Tool.word(closed.get().toString()));
         }
         if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
-            return " is a link to %s, which is not on this server.".formatted(target(file));
+            return " is a symlink to %s, which does not exist on this server.".formatted(target(file));
         }
         var name = file.toString();
         return !name.strip().equals(name) && Files.exists(Path.of(name.strip()))
-                ? " is not on this server, but it is without the blank at its end. Take that out."
-                : " is not on this server.";
+                ? " does not exist on this server. Remove the trailing space from the path."
+                : " does not exist on this server.";
     }
 
     private static String target(Path link) {
         try {
             return Files.readSymbolicLink(link).toString();
         } catch (IOException e) {
-            return "somewhere";
+            return "an unknown target";
         }
     }
 
     private static String owner(Path file) {
         try {
             var known = Files.readAttributes(file, PosixFileAttributes.class);
-            return "user %s, and its mode is %s"
+            return "user %s with mode %s"
                     .formatted(
                             known.owner().getName(),
                             PosixFilePermissions.toString(known.permissions()));

@@ -80,7 +80,7 @@ final class FoundReplicas {
                             ? CompletableFuture.completedFuture(alive)
                             : shared.work()
                                     .inTurn(
-                                            "bury " + files.vm(),
+                                            "clean up " + files.vm(),
                                             files.vm(),
                                             () -> buryOrKeep(files)));
         }
@@ -104,7 +104,7 @@ final class FoundReplicas {
         shared.gate().adopt(replica.taps());
         var half = adoptPair(replica);
         extendAgain.accept(replica.right().incarnation());
-        log.info("{} was found alive", replica.right());
+        log.info("{} is still running; reattaching", replica.right());
         Thread.ofVirtual()
                 .name("adopt " + replica.right())
                 .start(() -> {
@@ -127,7 +127,7 @@ final class FoundReplicas {
                     ? manifest.storage()
                     : manifest.main();
         } catch (IOException e) {
-            log.warn("What {} is to its pair cannot be read", manifest.right(), e);
+            log.warn("{}: cannot read the replication state", manifest.right(), e);
             return manifest.main();
         }
     }
@@ -139,7 +139,7 @@ final class FoundReplicas {
             // It may be a secondary: nothing of it gets out before somebody has looked.
             shared.gate().mute(replica.taps());
             log.error(
-                    "What {} is to its pair cannot be read; its output is closed. Stop and start the VM.",
+                    "{}: cannot read the replication state, so its network output is blocked. Stop and start the VM.",
                     replica.right(),
                     e);
             return Optional.empty();
@@ -153,7 +153,7 @@ final class FoundReplicas {
         try {
             shared.work().aloneStep(half.replica().right().vm(), half::borrowDisks);
         } catch (IOException | RuntimeException e) {
-            log.warn("{} was found over another server's disks", half.replica().right(), e);
+            log.warn("{} could not resume on the other server's disks", half.replica().right(), e);
         }
     }
 
@@ -162,7 +162,7 @@ final class FoundReplicas {
             shared.work().aloneStep(half.replica().right().vm(), () -> raises.endRaiseOnce(half));
         } catch (IOException | RuntimeException e) {
             log.error(
-                    "{} was found in the middle of a raise and could not be made an ordinary replica; it is tried again when told to go on alone",
+                    "{}: could not roll back an interrupted sync; will retry when ordered to run standalone",
                     half.replica().right(),
                     e);
         }
@@ -177,10 +177,10 @@ final class FoundReplicas {
             return bury(files);
         } catch (IOException | RuntimeException e) {
             var why =
-                    "it does not run, but what is left of it cannot be cleared away, so it counts as running: "
+                    "the instance has exited, but counts as running because cleanup failed: "
                             + (e instanceof HypervisorException ? e.getMessage() : e.toString());
             log.error(
-                    "{} {}: {} Belay tries again every {} s; the other VMs here are not concerned.",
+                    "{} {}: {} Retrying every {} s; other VMs on this server are not affected.",
                     files.vm(),
                     files.epoch(),
                     why,
@@ -205,10 +205,10 @@ final class FoundReplicas {
                         new ReplicaEvent.Ended(
                                 right,
                                 Cause.DIED,
-                                buried.map(ReplicaStatus::detail).orElse("it was cleared away")));
+                                buried.map(ReplicaStatus::detail).orElse("the instance was cleaned up")));
                 return;
             } catch (IOException | RuntimeException e) {
-                log.debug("{} still cannot be cleared away", right, e);
+                log.debug("{}: cleanup failed again", right, e);
             }
         }
     }
@@ -234,7 +234,7 @@ final class FoundReplicas {
         if (manifest.phase() != Phase.ENDED) {
             var how =
                     manifest.phase() == Phase.STARTING
-                            ? "its start was not finished"
+                            ? "startup was interrupted"
                             : howItEnded(files, manifest);
             shared.remains().clear(files, Optional.of(manifest));
             manifest = manifest.toEnded(how);
@@ -249,14 +249,14 @@ final class FoundReplicas {
     private static String howItEnded(ReplicaFiles files, Manifest manifest) {
         return LeashStatus.read(files.leashStatus(manifest.mainRole()))
                 .map(status -> manifest.program() + ": " + status.words())
-                .orElse(manifest.program() + " is gone, and so is the word of how");
+                .orElse(manifest.program() + " exited with unknown status");
     }
 
     static Optional<Manifest> manifest(ReplicaFiles files) {
         try {
             return Manifest.read(files.manifest());
         } catch (IOException e) {
-            log.error("The manifest in {} cannot be read", files.dir(), e);
+            log.error("Cannot read the manifest in {}", files.dir(), e);
             return Optional.empty();
         }
     }

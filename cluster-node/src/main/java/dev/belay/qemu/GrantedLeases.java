@@ -50,9 +50,9 @@ final class GrantedLeases {
         if (deadline == null || deadline - BootClock.nanos() < 2 * killBudget.toNanos()) {
             throw new HypervisorException(
                     right
-                            + " may not start: this server holds no live lease for "
+                            + " cannot start: this server has no valid lease for "
                             + right.incarnation()
-                            + ". It needs a quorum of the voters within reach.",
+                            + ". The server must be able to reach a quorum of voting nodes.",
                     true);
         }
         return deadline;

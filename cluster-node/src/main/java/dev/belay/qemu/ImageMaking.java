@@ -72,7 +72,7 @@ final class ImageMaking implements GuestLine {
         var trouble = FileTrouble.of("The file", file);
         if (trouble.isPresent()) {
             throw new HypervisorException(
-                    "%s The server that was asked is %s."
+                    "%s The path was checked on server %s."
                             .formatted(trouble.get(), settings.serverName()),
                     false);
         }
@@ -87,7 +87,7 @@ final class ImageMaking implements GuestLine {
                 sources.refuseCutOff(source);
                 admit(part, source, write(source, part));
             } catch (IOException | RuntimeException e) {
-                log.warn("No image '{}' was made of {}", name, file, e);
+                log.warn("Could not create image '{}' from {}", name, file, e);
                 news.failed(String.valueOf(e.getMessage()));
             }
         } finally {
@@ -99,7 +99,7 @@ final class ImageMaking implements GuestLine {
     private void awaitListener(Duration limit) throws IOException {
         try {
             if (!heard.await(limit.toMillis(), TimeUnit.MILLISECONDS)) {
-                throw new HypervisorException("Nobody waits for it any more.", false);
+                throw new HypervisorException("Timed out waiting for the client.", false);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -143,7 +143,7 @@ final class ImageMaking implements GuestLine {
                             });
             if (written.bytes() != medium.length()) {
                 throw new HypervisorException(
-                        "The file %s had %d bytes, and changed while it was copied. Wait until nobody writes to it."
+                        "The file %s changed while it was being copied (original size: %d bytes). Try again when nothing is writing to it."
                                 .formatted(Tool.word(file.toString()), medium.length()),
                         false);
             }
@@ -153,7 +153,7 @@ final class ImageMaking implements GuestLine {
 
     private void refuseUnwanted() {
         if (isUnwanted) {
-            throw new HypervisorException("It was broken off.", false);
+            throw new HypervisorException("The image import was canceled.", false);
         }
     }
 
@@ -195,7 +195,7 @@ final class ImageMaking implements GuestLine {
 
     @Override
     public void write(byte[] bytes) {
-        throw new UnsupportedOperationException("An image takes no keys.");
+        throw new UnsupportedOperationException("An image stream is read-only.");
     }
 
     /** Whoever wanted it is gone, or has read its end. */

@@ -47,7 +47,7 @@ final class ImageSending implements GuestLine {
 
     @Override
     public void write(byte[] bytes) {
-        throw new UnsupportedOperationException("An image takes no keys.");
+        throw new UnsupportedOperationException("An image stream is read-only.");
     }
 
     @Override

@@ -73,18 +73,18 @@ public final class Installation {
             problems.add(
                     new Lack(
                             "leash",
-                            "The leash is missing: expected an executable at "
+                            "The watchdog (belay-leash) is missing: no executable at "
                                     + settings.leash()
                                     + ".",
-                            "In a checkout, belay node --help builds it; else name it in belay.qemu.leash."));
+                            "Set belay.qemu.leash to its path. In a source checkout, run belay node --help to build it."));
         }
         var found = Tool.run(LIMIT, List.of("ip", "-V"));
         if (!found.ok()) {
             problems.add(
                     new Lack(
                             "ip",
-                            "The program ip is missing, which makes the taps of guests.",
-                            "Install the package iproute2."));
+                            "The ip command is missing. It is required to create tap devices for VMs.",
+                            "Install the iproute2 package."));
         }
         Gate.problem().ifPresent(fact -> problems.add(new Lack("nft", fact, Gate.REMEDY)));
         problems.addAll(folderProblems());
@@ -112,8 +112,8 @@ public final class Installation {
                 problems.add(
                         new Lack(
                                 "folder",
-                                "The folder " + folder + " cannot be written to by this node.",
-                                "Run it as root, on a disk that takes writes."));
+                                "The directory " + folder + " is not writable by this node.",
+                                "Run the node as root and check that the file system is writable."));
             }
         }
         return problems;
@@ -124,7 +124,7 @@ public final class Installation {
             problems.add(
                     new Lack(
                             QEMU,
-                            "QEMU is missing: expected an executable at " + program + ".",
+                            "QEMU is missing: no executable at " + program + ".",
                             "Install QEMU "
                                     + MAJOR
                                     + "."
@@ -139,7 +139,7 @@ public final class Installation {
                     new Lack(
                             QEMU,
                             program
-                                    + " --version does not tell a version: "
+                                    + " --version did not report a version: "
                                     + result.complaint()
                                     + ".",
                             INSTALL));
@@ -149,7 +149,7 @@ public final class Installation {
         var minor = Integer.parseInt(version.group(2));
         if (major < MAJOR || (major == MAJOR && minor < MINOR)) {
             problems.add(
-                    new Lack(QEMU, program + " is " + version.group() + ", too old.", INSTALL));
+                    new Lack(QEMU, program + " is " + version.group() + ", which is too old.", INSTALL));
         }
     }
 
@@ -160,7 +160,7 @@ public final class Installation {
         var told = WHOLE_VERSION.matcher(result.output());
         if (!result.ok() || !told.find()) {
             throw new HypervisorException(
-                    settings.system() + " --version does not tell a version: " + result.complaint(),
+                    settings.system() + " --version did not report a version: " + result.complaint(),
                     true);
         }
         return told.group(1);
@@ -189,7 +189,7 @@ public final class Installation {
         return QemuBuild.of(settings.system())
                 .orElseThrow(() ->
                         new HypervisorException(
-                                "QEMU is missing: expected an executable at "
+                                "QEMU is missing: no executable at "
                                         + settings.system()
                                         + ".",
                                 true));
@@ -211,7 +211,7 @@ public final class Installation {
                             if (!result.ok()) {
                                 throw new HypervisorException(
                                         system
-                                                + " does not list its machine types: "
+                                                + " could not list its machine types: "
                                                 + result.complaint(),
                                         true);
                             }
@@ -221,9 +221,9 @@ public final class Installation {
                 .orElseThrow(() ->
                         new HypervisorException(
                                 system
-                                        + " has no machine type '"
+                                        + " does not support machine type '"
                                         + wished
-                                        + "'. Choose one of '"
+                                        + "'. List the supported types with '"
                                         + system
                                         + " -machine help'.",
                                 true));

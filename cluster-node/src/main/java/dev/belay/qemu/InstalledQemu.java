@@ -35,7 +35,7 @@ final class InstalledQemu {
         }
 
         private Qemu gone(String why) {
-            return qemu(Optional.of("the QEMU %s that it had is gone: %s".formatted(version, why)));
+            return qemu(Optional.of("QEMU %s is no longer available: %s".formatted(version, why)));
         }
 
         private Qemu qemu(Optional<String> unproven) {
@@ -73,7 +73,7 @@ final class InstalledQemu {
                                 .name("installed-qemu")
                                 .start(() -> look(installation, there)));
         // Whoever believes in the one that was seen hears that it is there no more.
-        var gone = build.isEmpty() ? Optional.of("there is no " + system) : failure;
+        var gone = build.isEmpty() ? Optional.of("cannot find " + system) : failure;
         return known == null ? Optional.empty() : gone.map(known::gone);
     }
 
@@ -89,7 +89,7 @@ final class InstalledQemu {
             failure = Optional.empty();
         } catch (RuntimeException e) {
             log.warn(
-                    "{} does not tell what it is, so no VM gets to this server in lockstep: {}",
+                    "Cannot identify {}, so lockstep is unavailable on this server: {}",
                     settings.system(),
                     e.getMessage());
             failure = Optional.of(String.valueOf(e.getMessage()));
@@ -111,7 +111,7 @@ final class InstalledQemu {
         return QemuBuild.of(installation.settings().system())
                 .flatMap(build ->
                         uefi.computeIfAbsent(build, _ -> seek(installation, build)).unproven())
-                .map("With UEFI "::concat);
+                .map("With UEFI, "::concat);
     }
 
     private static LockstepProof seek(Installation installation, QemuBuild build) {
@@ -139,15 +139,15 @@ final class InstalledQemu {
     void refuseUnlike(Replica replica, RunRight secondary, PairPurpose purpose) {
         var then =
                 purpose == PairPurpose.MIGRATION
-                        ? "with which another server would go on with it. Stop and start it instead."
-                        : "with which its second copy would run. Stop and start it to have it in lockstep again.";
+                        ? "so it cannot be live-migrated. Stop and start the VM instead."
+                        : "so its secondary would not match. Stop and start the VM to restore lockstep.";
         var spec = replica.manifest().spec();
         var waits = folders.counterpart(secondary, spec.firmware());
         var settings = folders.forNew().settings();
         var runs = version(new PairQmp(replica.right(), replica::qmp));
         if (!runs.equals(waits.version())) {
             throw new HypervisorException(
-                    "%s runs in QEMU %s still, and its other server has %s, %s"
+                    "%s is still running on QEMU %s but the other server has %s, %s"
                             .formatted(replica.right().vm(), runs, waits.version(), then),
                     false);
         }
@@ -155,7 +155,7 @@ final class InstalledQemu {
         var line = Remains.arguments(Path.of("/proc/" + pid));
         if (line.isEmpty()) {
             throw new HypervisorException(
-                    "%s does not run here: its process %d is gone".formatted(replica.right(), pid),
+                    "%s is not running on this server: process %d has exited".formatted(replica.right(), pid),
                     false);
         }
         otherMachine(
@@ -164,7 +164,7 @@ final class InstalledQemu {
                         QemuCommand.cpu(settings, spec))
                 .ifPresent(other -> {
                     throw new HypervisorException(
-                            "%s runs with %s %s".formatted(replica.right().vm(), other, then),
+                            "%s is still running with %s %s".formatted(replica.right().vm(), other, then),
                             false);
                 });
     }
@@ -177,14 +177,14 @@ final class InstalledQemu {
         var ownMachine = option(line, "-machine");
         if (!ownMachine.equals(machine)) {
             return Optional.of(
-                    "the machine %s still, and another was configured since (belay.qemu.machine, belay.qemu.accel), %s,"
+                    "machine type %s but the configuration (belay.qemu.machine, belay.qemu.accel) now specifies %s,"
                             .formatted(ownMachine, machine));
         }
         var ownCpu = option(line, "-cpu");
         return ownCpu.equals(cpu.isBlank() ? "" : cpu)
                 ? Optional.empty()
                 : Optional.of(
-                        "the CPU '%s' still, and belay.qemu.cpu is '%s' by now,"
+                        "CPU model '%s' but belay.qemu.cpu is now '%s',"
                                 .formatted(ownCpu, cpu));
     }
 

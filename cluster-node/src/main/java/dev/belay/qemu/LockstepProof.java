@@ -98,7 +98,7 @@ final class LockstepProof {
     }
 
     private String tried() {
-        return "lockstep is being tried out on %s's QEMU %s, which takes some seconds"
+        return "the lockstep self-test is running on %s (QEMU %s) and takes a few seconds"
                 .formatted(settings.serverName(), version);
     }
 
@@ -153,21 +153,21 @@ final class LockstepProof {
     private void failed(boolean proven, String why) {
         if (proven) {
             log.warn(
-                    "What a trial of lockstep left on this server does not go away; it is tried again in {} min: {}",
+                    "Lockstep self-test cleanup failed; retrying in {} min: {}",
                     AGAIN.toMinutes(),
                     why);
             unproven = Optional.empty();
             return;
         }
         log.error(
-                "Lockstep was not proven on QEMU {} as {}, so no such VM at level SYSTEM gets a second copy on or from this server; it is tried again in {} min: {}",
+                "Lockstep self-test failed on QEMU {} with machine type {}. VMs of this type at level SYSTEM cannot run in lockstep on this server; retrying in {} min: {}",
                 version,
                 machine,
                 AGAIN.toMinutes(),
                 why);
         unproven =
                 Optional.of(
-                        "lockstep was not proven on %s's QEMU %s, and is tried again after %d min: %s"
+                        "the lockstep self-test failed on %s (QEMU %s) and is retried every %d min: %s"
                                 .formatted(
                                         settings.serverName(),
                                         version,
@@ -183,7 +183,7 @@ final class LockstepProof {
 
     private void proveAlone(Path folder) throws IOException {
         Files.createDirectories(folder);
-        await(IN_PROCESS::tryLock, () -> "another node of this process");
+        await(IN_PROCESS::tryLock, () -> "another node in this process");
         try (var channel =
                 FileChannel.open(
                         folder.resolve("lock"),
@@ -202,7 +202,7 @@ final class LockstepProof {
             try (var trial = trials.get()) {
                 trial.run(LIMIT);
                 log.info(
-                        "QEMU {} ran a trial VM in lockstep, and on after the loss of its first copy; that took {} ms",
+                        "Lockstep self-test passed on QEMU {} in {} ms, including failover to the secondary",
                         version,
                         (System.nanoTime() - begun) / 1_000_000);
                 // Before it is cleared away, which proves nothing.
@@ -224,13 +224,13 @@ final class LockstepProof {
                 said = true;
                 unproven =
                         Optional.of(
-                                "lockstep was not tried out yet on %s's QEMU %s: it waits for %s"
+                                "the lockstep self-test has not run yet on %s (QEMU %s): waiting for %s"
                                         .formatted(settings.serverName(), version, holder.get()));
-                log.warn("No VM runs in lockstep here: {}", unproven.orElseThrow());
+                log.warn("Lockstep is unavailable on this server: {}", unproven.orElseThrow());
             }
             if (!Waiting.millis(POLL_MILLIS) || !isInstalled()) {
                 throw new HypervisorException(
-                        "it was given up while it waited for " + holder.get(), false);
+                        "canceled while waiting for " + holder.get(), false);
             }
         }
     }
@@ -254,7 +254,7 @@ final class LockstepProof {
         try {
             channel.read(name, 0);
         } catch (IOException e) {
-            log.debug("{} cannot be read", lock, e);
+            log.debug("Cannot read {}", lock, e);
         }
         var told = StandardCharsets.UTF_8.decode(name.flip()).toString();
         return "%s, which holds %s".formatted(told.isEmpty() ? "another node" : told, lock);
@@ -291,7 +291,7 @@ final class LockstepProof {
                             .digest(text.getBytes(StandardCharsets.UTF_8));
             return HexFormat.of().formatHex(digest).substring(0, 12);
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("Every Java has SHA-256", e);
+            throw new IllegalStateException("SHA-256 is unavailable", e);
         }
     }
 }

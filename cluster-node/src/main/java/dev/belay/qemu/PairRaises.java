@@ -91,7 +91,7 @@ final class PairRaises {
 
         private void check() {
             if (aborted) {
-                throw new HypervisorException("it was given up for a later order", false);
+                throw new HypervisorException("canceled by a newer request", false);
             }
         }
     }
@@ -127,7 +127,7 @@ final class PairRaises {
     }
 
     private static HypervisorException isOver(RunRight secondary) {
-        return new HypervisorException("The raise with " + secondary + " is over.", false);
+        return new HypervisorException("The sync with " + secondary + " has already ended.", false);
     }
 
     /** How long those that go on will take, where that is known. Any thread. */
@@ -170,7 +170,7 @@ final class PairRaises {
                 && !known.qmp().status().equals("postmigrate")) {
             // It was let go on here, and a crash kept that from being written down.
             endRaise(known);
-            throw new HypervisorException(raise.primary + " runs on here.", true);
+            throw new HypervisorException(raise.primary + " has resumed on this server.", true);
         }
         if (known != null
                 && known.isBorrowing()
@@ -185,11 +185,11 @@ final class PairRaises {
             }
             throw new HypervisorException(
                     raise.primary
-                            + " is in a pair with "
+                            + " is still paired with "
                             + known.state().partner()
-                            + " and cannot be raised with "
+                            + " and cannot sync with "
                             + raise.secondary
-                            + " before that is over.",
+                            + " yet.",
                     false);
         }
         if (spent.contains(raise.secondary)) {
@@ -260,23 +260,23 @@ final class PairRaises {
         } catch (IOException | RuntimeException e) {
             throw new HypervisorException(
                             raise.primary
-                                    + " cannot be made an ordinary replica after its raise with "
+                                    + " could not return to standalone operation after its sync with "
                                     + known.state().partner()
                                     + " failed: "
                                     + e.getMessage()
-                                    + ". That is tried again; if its guest does not answer, stop and start it.",
+                                    + ". Belay will retry. If the guest is not responding, stop and start the VM.",
                             true)
                     .notUndone();
         }
     }
 
     private HypervisorException failed(PairHalf half, Raise raise, Exception why) {
-        log.warn("{} could not be raised with {}", raise.primary, raise.secondary, why);
+        log.warn("{} could not sync with {}", raise.primary, raise.secondary, why);
         var what =
                 raise.primary
                         + switch (half.state().at().purpose()) {
-                            case LOCKSTEP -> " could not be brought into lockstep with ";
-                            case MIRROR -> " could not be mirrored by ";
+                            case LOCKSTEP -> " could not establish lockstep with ";
+                            case MIRROR -> " could not replicate its disks to ";
                             case MIGRATION -> " could not be migrated to ";
                         }
                         + raise.secondary
@@ -285,18 +285,18 @@ final class PairRaises {
         try {
             endRaise(half);
         } catch (IOException | RuntimeException e) {
-            log.error("{} could not be made an ordinary replica again", raise.primary, e);
+            log.error("{} could not return to standalone operation", raise.primary, e);
             return new HypervisorException(
                             what
-                                    + ". It could not be made an ordinary VM again either: "
+                                    + ". Returning to standalone operation also failed: "
                                     + e.getMessage()
-                                    + ". That is tried again; if its guest does not answer, stop and start it.",
+                                    + ". Belay will retry. If the guest is not responding, stop and start the VM.",
                             true)
                     .notUndone();
         }
         return new HypervisorException(
                 what
-                        + ". It runs on as an ordinary VM; nothing of it was lost, and Belay tries again.",
+                        + ". The VM keeps running standalone and no data was lost. Belay will retry.",
                 !(why instanceof HypervisorException expected) || expected.worthTryingElsewhere());
     }
 

@@ -82,7 +82,7 @@ final class PairWinners {
         }
         pairs.over(half);
         raises.letGo(loser);
-        log.info("{} goes on alone: {}", winner, timings);
+        log.info("{} is now running standalone: {}", winner, timings);
         return timings;
     }
 
@@ -93,7 +93,7 @@ final class PairWinners {
     private static void refuseWhenNotFilled(PairHalf half) {
         if (half.state().at().isMirror()) {
             throw new HypervisorException(
-                    half.replica().right() + " has disks alone, and no guest that could go on.",
+                    half.replica().right() + " is only a disk mirror and has no guest to resume.",
                     false);
         }
         if (half.state().stage() == PairState.Stage.PREPARED
@@ -103,7 +103,7 @@ final class PairWinners {
                     half.replica().right()
                             + " cannot take over: it was never in lockstep with "
                             + half.state().partner()
-                            + ", so it has neither its memory nor its disks. Nothing was done; start the VM where its disks are whole.",
+                            + ", so it has neither the VM's memory nor its disks. No action was taken; start the VM on a server with up-to-date disks.",
                     false);
         }
     }

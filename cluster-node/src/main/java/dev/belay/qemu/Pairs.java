@@ -111,7 +111,7 @@ final class Pairs {
         var half = halves.get(secondary);
         if (half == null || !half.state().isSecondary()) {
             throw new HypervisorException(
-                    secondary + " runs here already, and is nobody's second.", false);
+                    secondary + " is already running on this server, but not as a secondary.", false);
         }
         return half.state().at();
     }
@@ -122,7 +122,7 @@ final class Pairs {
         if (half == null || !half.state().partner().equals(primary)) {
             return CompletableFuture.failedFuture(
                     new HypervisorException(
-                            secondary + " does not follow " + primary + " here.", false));
+                            secondary + " is not the secondary of " + primary + " on this server.", false));
         }
         switch (half.state().at().purpose()) {
             case LOCKSTEP -> {
@@ -148,7 +148,7 @@ final class Pairs {
         var half = halves.get(primary);
         if (half == null || !half.state().partner().equals(holder)) {
             throw new HypervisorException(
-                    primary + " has no mirror " + holder + " whose disks it could use.", false);
+                    primary + " is not mirrored to " + holder + " and cannot switch to its disks.", false);
         }
         half.borrowDisks();
     }
@@ -158,7 +158,7 @@ final class Pairs {
         var half = halves.get(primary);
         if (half == null || !half.state().partner().equals(secondary)) {
             throw new HypervisorException(
-                    primary + " is in no pair with " + secondary + " here.", false);
+                    primary + " is not paired with " + secondary + " on this server.", false);
         }
         half.passCheckpoint();
     }
@@ -201,7 +201,7 @@ final class Pairs {
         for (var keeper : keepers) {
             try {
                 if (!keeper.join(Duration.ofNanos(Math.max(1, end - System.nanoTime())))) {
-                    log.warn("{} takes too long, its VM is not waited for", keeper.getName());
+                    log.warn("{} timed out; continuing without waiting for its VM", keeper.getName());
                 }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
@@ -214,7 +214,7 @@ final class Pairs {
         try {
             half.vouching().keep(longer);
         } catch (IOException | RuntimeException e) {
-            log.warn("{} is not kept while this process starts anew", half.replica().right(), e);
+            log.warn("{} cannot be kept running during the node restart", half.replica().right(), e);
         }
     }
 

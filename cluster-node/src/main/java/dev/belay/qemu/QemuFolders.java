@@ -72,7 +72,7 @@ final class QemuFolders implements QemuBuilds {
                                 .filter(qemu -> qemu.version().equals(version(runs.get()))))
                 .orElseThrow(() ->
                         new HypervisorException(
-                                        "%s runs in QEMU %s, and this server does not have that build any more. Stop and start the VM to have it in the newest one."
+                                        "%s is running on QEMU %s, which is no longer installed on this server. Stop and start the VM to switch to the latest build."
                                                 .formatted(primary.vm(), runs.get()),
                                         true)
                                 .neverRan());

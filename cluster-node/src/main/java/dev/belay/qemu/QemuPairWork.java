@@ -151,7 +151,7 @@ final class QemuPairWork implements PairWork {
                 .ifPresent(raise ->
                         shared.work()
                                 .inTurn(
-                                        "raise " + primary,
+                                        "sync " + primary,
                                         primary.vm(),
                                         () -> raise(raise, at, progress))
                                 .whenComplete((timings, failure) -> {
@@ -191,7 +191,7 @@ final class QemuPairWork implements PairWork {
         raises.abort(loser);
         return shared.work()
                 .inTurn(
-                        "let go on alone " + winner,
+                        "switch to standalone operation for " + winner,
                         winner.vm(),
                         () -> {
                             shared.replicas().requireRunning(winner);
@@ -206,7 +206,7 @@ final class QemuPairWork implements PairWork {
         }
         return shared.work()
                 .stepInTurn(
-                        "bring " + primary + " over to the disks of " + holder,
+                        "switch " + primary + " to the disks of " + holder,
                         primary.vm(),
                         () -> {
                             shared.replicas().requireRunning(primary);
@@ -219,14 +219,14 @@ final class QemuPairWork implements PairWork {
     public CompletionStage<Void> passCheckpoint(RunRight primary, RunRight secondary) {
         CompletionStage<Void> passed =
                 VmWork.inBackground(
-                        "pass a checkpoint with " + primary,
+                        "checkpoint " + primary,
                         () -> {
                             pairs.passCheckpoint(primary, secondary);
                             return VmWork.none();
                         });
         passed.whenComplete((_, failure) -> {
             if (failure != null) {
-                log.warn("{} hands over without a checkpoint", primary, failure);
+                log.warn("{} is handing over without a checkpoint", primary, failure);
             }
         });
         return passed;
@@ -245,7 +245,7 @@ final class QemuPairWork implements PairWork {
         if (letsOutOther(right, onlyCompared)) {
             shared.work()
                     .stepInTurn(
-                            "let out what the level of " + right + " allows",
+                            "update the packet filter of " + right + " for its protection level",
                             right.vm(),
                             () -> {
                                 if (letsOutOther(right, onlyCompared)) {
@@ -257,7 +257,7 @@ final class QemuPairWork implements PairWork {
                             })
                     .whenComplete((_, failure) -> {
                         if (failure != null) {
-                            log.warn("It is tried again in a moment", failure);
+                            log.warn("Packet filter update failed; retrying shortly", failure);
                         }
                     });
         }
@@ -286,7 +286,7 @@ final class QemuPairWork implements PairWork {
                 .ifPresent(vouching ->
                         shared.work()
                                 .stepInTurn(
-                                        "note that " + replica + " is in lockstep",
+                                        "record that " + replica + " is in lockstep",
                                         replica.vm(),
                                         vouching::noteStored)
                                 .whenComplete((_, _) -> vouching.noted()));

@@ -95,7 +95,7 @@ final class QemuReplicas implements Replicas {
     @Override
     public CompletionStage<Void> setDisksAside() {
         return VmWork.inBackground(
-                "set aside the disks of an earlier cluster",
+                "set aside the disks of a previous cluster",
                 () -> {
                     shared.legs().leaveAll();
                     shared.images().leaveAll();
@@ -106,7 +106,7 @@ final class QemuReplicas implements Replicas {
     @Override
     public CompletionStage<Void> distrustDisks() {
         return VmWork.inBackground(
-                "mark the disks here as older ones",
+                "mark the local disks as outdated",
                 () -> {
                     shared.legs().distrustAll();
                     return VmWork.none();
@@ -116,7 +116,7 @@ final class QemuReplicas implements Replicas {
     @Override
     public CompletionStage<Void> keepCopies() {
         return VmWork.inBackground(
-                "keep the copies of disks",
+                "flush the disk copies",
                 () -> {
                     if (running().isEmpty()) {
                         shared.legs().sync();

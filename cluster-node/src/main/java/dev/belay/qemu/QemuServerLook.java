@@ -63,7 +63,7 @@ final class QemuServerLook implements ServerLook {
     @Override
     public List<String> problems() {
         if (looked.compareAndSet(false, true)) {
-            VmWork.inBackground("look at the installation", shared.installation()::problems)
+            VmWork.inBackground("check the installation", shared.installation()::problems)
                     .whenComplete((problems, failure) -> {
                         if (failure == null) {
                             firstProblems.complete(problems);
@@ -102,7 +102,7 @@ final class QemuServerLook implements ServerLook {
         return VmWork.inBackground("check " + spec.name(), () -> fitness(spec))
                 .thenCombine(
                         VmWork.inBackground(
-                                "look at the images of " + spec.name(),
+                                "inspect the images of " + spec.name(),
                                 () -> shared.specCheck().formats(spec)),
                         (said, formats) -> new Fitness(said.problems(), said.warnings(), formats));
     }
@@ -117,7 +117,7 @@ final class QemuServerLook implements ServerLook {
         try {
             warnings.addAll(inventory.ofEarlierCluster(spec));
         } catch (IOException e) {
-            log.warn("It is not known whether an earlier cluster left disks of {}", spec.name(), e);
+            log.warn("Could not check whether a previous cluster left disks for {}", spec.name(), e);
         }
         return new Fitness(said.problems(), warnings, said.formats());
     }
@@ -147,7 +147,7 @@ final class QemuServerLook implements ServerLook {
 
     @Override
     public CompletionStage<List<DiskFile>> diskFiles() {
-        return VmWork.inBackground("list the disks here", inventory::all);
+        return VmWork.inBackground("list the local disks", inventory::all);
     }
 
     @Override
@@ -176,7 +176,7 @@ final class QemuServerLook implements ServerLook {
     @Override
     public CompletionStage<Optional<ConsoleLog>> console(VmName vm) {
         return VmWork.inBackground(
-                "read the console of " + vm,
+                "read the serial console of " + vm,
                 () -> ConsoleLogs.last(shared.settings().runDir(), vm));
     }
 
@@ -188,7 +188,7 @@ final class QemuServerLook implements ServerLook {
                         leading(vm)
                                 .orElseThrow(() ->
                                         new HypervisorException(
-                                                "VM '%s' does not run yet".formatted(vm), false))
+                                                "VM '%s' is not running yet".formatted(vm), false))
                                 .doors()
                                 .open(door));
     }

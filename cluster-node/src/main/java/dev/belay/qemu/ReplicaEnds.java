@@ -93,7 +93,7 @@ final class ReplicaEnds {
             replica.killMain();
             // Also when it ended by itself: its clearing away may still go on.
             if (!replica.awaitEnd(END_LIMIT)) {
-                log.warn("{} was killed but its end was not seen yet", replica.right());
+                log.warn("{} was killed, but its exit is not confirmed yet", replica.right());
             }
             replica.awaitPairOver();
         }
@@ -132,7 +132,7 @@ final class ReplicaEnds {
             }
         }
         if (!failures.isEmpty()) {
-            throw new HypervisorException("Could not end " + String.join("; ", failures), false);
+            throw new HypervisorException("Could not stop " + String.join("; ", failures), false);
         }
     }
 
@@ -142,7 +142,7 @@ final class ReplicaEnds {
             removeOverlays();
             shared.legs().sweep();
         } catch (IOException e) {
-            log.warn("Old files of VMs stay in {}", shared.settings().disksDir(), e);
+            log.warn("Could not remove stale VM files from {}", shared.settings().disksDir(), e);
         }
     }
 
@@ -187,7 +187,7 @@ final class ReplicaEnds {
                                 }
                             });
         } catch (IOException | RuntimeException e) {
-            log.warn("The taps of {} could not be removed", vm, e);
+            log.warn("Could not remove the tap devices of {}", vm, e);
         }
     }
 }

@@ -44,15 +44,12 @@ import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The steps of one start, each of which an abort or the end of the lease may stop. Blocks. */
+/** Runs the steps that start one replica. An abort or an expired lease can stop the sequence at any step. All methods block. */
 final class ReplicaStart {
     private static final Logger log = LoggerFactory.getLogger(ReplicaStart.class);
     private static final Duration CONTINUE_LIMIT = Duration.ofSeconds(10);
 
-    /**
-     * NFS forgets a dead server's locks after a minute and a half, so a start waits for them, and
-     * is repeated. Not longer: whoever else uses the disk has to be told of.
-     */
+    /** How long one attempt waits for a disk lock. NFS releases a failed server's locks after 90 s, which retries cover. A longer wait would delay reporting that something else is using the disk. */
     private static final Duration LOCK_LIMIT = Duration.ofSeconds(30);
 
     private final QemuSettings settings;
@@ -61,16 +58,16 @@ final class ReplicaStart {
     private final Remains remains;
     private final Replica replica;
 
-    /** The newest deadline of the right's lease; fails when it is over. */
+    /** Supplies the latest lease deadline for this run right. Throws if the lease has expired. */
     private final LongSupplier lease;
 
     private final Runnable checkAborted;
     private final DiskFiles disks;
 
-    /** As of {@link LegFiles#makeAnew}. */
+    /** The base epoch returned by {@link LegFiles#makeAnew}. */
     private Optional<Epoch> base = Optional.empty();
 
-    /** Whether the guest's CPUs may run, or have run, from here on. */
+    /** True once the guest's CPUs may have started. */
     private boolean mayRun;
 
     ReplicaStart(
@@ -90,15 +87,12 @@ final class ReplicaStart {
         this.disks = new DiskFiles(settings);
     }
 
-    /** Done when the guest's CPUs run. On failure nothing is left. */
+    /** Returns once the guest's CPUs are running. Cleans up on failure. */
     void run(Past past) throws IOException {
         undoneWhenItFails(() -> steps(past));
     }
 
-    /**
-     * Done when QEMU, or for a mirror the storage daemon, waits for its primary or for the guest
-     * that runs there. On failure nothing is left.
-     */
+    /** Starts the receiving side of lockstep, a mirror or a migration. Returns once QEMU (for a mirror, the storage daemon) is listening for the primary. Cleans up on failure. */
     void runSecond(PairPurpose purpose, RunRight primary, Past past) throws IOException {
         undoneWhenItFails(() -> {
             switch (purpose) {
@@ -112,7 +106,7 @@ final class ReplicaStart {
     private void undoneWhenItFails(Waiting.Step steps) throws IOException {
         try {
             Files.createDirectories(replica.files().dir());
-            // First of all the manifest: whoever comes after a crash finds what there may be.
+            // Write the manifest first, so that crash recovery can find anything created below.
             replica.record(replica.manifest());
             steps.take();
         } catch (IOException | RuntimeException | Error e) {
@@ -128,7 +122,7 @@ final class ReplicaStart {
         if (why instanceof HypervisorException expected) {
             return expected.neverRan();
         }
-        log.warn("{} could not be started", replica.right(), why);
+        log.warn("{} failed to start", replica.right(), why);
         return new HypervisorException(
                         "Could not start " + replica.right() + ": " + inWords(why), true)
                 .neverRan();
@@ -144,7 +138,7 @@ final class ReplicaStart {
         var right = replica.right();
         var spec = replica.manifest().spec();
         checkAborted.run();
-        // Neither needs the other, and each runs several programs.
+        // Storage and network setup are independent and each spawns several processes.
         Waiting.both(
                 () -> {
                     if (!spec.disks().isEmpty()) {
@@ -170,7 +164,7 @@ final class ReplicaStart {
                                 replica.manifest().nbdPort()));
         checkAborted.run();
         gate.openNow(replica.taps(), lease.getAsLong());
-        // The last look before the guest may say a byte (safety.md 11).
+        // Final lease check before the guest can send anything (safety.md 11).
         replica.leashes().extend(lease.getAsLong());
         disks.inUse(right);
         replica.record(replica.manifest().toRunning());
@@ -181,7 +175,7 @@ final class ReplicaStart {
             throw ended("QEMU", Role.QEMU);
         }
         replica.leashes().mayBePaused();
-        log.info("{} runs", right);
+        log.info("{} is running", right);
     }
 
     private void secondarySteps(RunRight primary, Past past) throws IOException {
@@ -223,7 +217,7 @@ final class ReplicaStart {
                         .listen());
     }
 
-    /** What a QEMU needs that gets its guest from elsewhere. */
+    /** Sets up storage and muted taps for a QEMU that receives its guest from another server. */
     private void startMute(Prepare prepare, List<Integer> served, boolean onlyCompared)
             throws IOException {
         var spec = replica.manifest().spec();
@@ -238,7 +232,7 @@ final class ReplicaStart {
         checkAborted.run();
     }
 
-    /** Not in their bridges yet: the guest has the same addresses where it runs. */
+    /** Keeps the taps out of their bridges, because the running guest uses the same addresses. */
     private void connectMute(boolean onlyCompared) {
         guard(replica.taps(), onlyCompared);
         gate.mute(replica.taps());
@@ -254,7 +248,7 @@ final class ReplicaStart {
         if (!replica.toRunning()) {
             throw ended("QEMU", Role.QEMU);
         }
-        log.info("{} waits for {} at {}", replica.right(), primary, at);
+        log.info("{} is waiting for {} at {}", replica.right(), primary, at);
     }
 
     private void mirrorSteps(RunRight primary, Past past) throws IOException {
@@ -279,7 +273,7 @@ final class ReplicaStart {
             throw ended("The storage daemon", Role.STORAGE);
         }
         replica.watchMain();
-        log.info("{} waits for {} to fill its disks at {}", right, primary, at);
+        log.info("{} is waiting for a disk sync from {} at {}", right, primary, at);
     }
 
     private void offerSums() {
@@ -288,10 +282,9 @@ final class ReplicaStart {
     }
 
     /**
-     * A QEMU beside the storage daemon of a mirror, for the guest that runs over its disks. On
-     * failure the mirror is as it was.
+     * Starts a migration target next to a mirror's storage daemon, for the guest that is using the mirror's disks. On failure the mirror is unchanged.
      *
-     * @return where it waits
+     * @return the address on which the target listens
      */
     PairAddress besideMirror(List<String> taps) throws IOException {
         replica.expectsGuest(true);
@@ -315,7 +308,7 @@ final class ReplicaStart {
         }
     }
 
-    /** Made anew, whatever was there. */
+    /** Recreates the taps and their packet filter rules, replacing any existing ones. */
     private void guard(List<String> taps, boolean onlyCompared) {
         Taps.delete(taps);
         gate.release(taps);
@@ -323,7 +316,7 @@ final class ReplicaStart {
         gate.guard(taps, onlyCompared);
     }
 
-    /** Guarded before they are in a bridge. What the last epoch left is taken over, closed. */
+    /** Installs the packet filter before attaching the taps to their bridges. Taps left by the previous epoch are reused, with their output still blocked. */
     private void connectNetwork(VmSpec spec) {
         boolean onlyCompared = spec.level() == Level.SYSTEM;
         guard(
@@ -351,15 +344,13 @@ final class ReplicaStart {
         startStorage(right, spec, prepare, served, false);
     }
 
-    /**
-     * @param mayBeLocked still, by a server on which this VM ran
-     */
+    /** @param mayBeLocked whether a server that previously ran this VM may still hold a disk lock */
     private void startStorage(
             RunRight right, VmSpec spec, Prepare prepare, List<Integer> served, boolean mayBeLocked)
             throws IOException {
         var files = replica.files();
         var qmp = new AtomicReference<QmpClient>();
-        // The daemon opens no disk before it is told to.
+        // Safe in parallel: the daemon opens disks only on request.
         Waiting.both(
                 () -> {
                     startUnderLeash(Role.STORAGE, QemuCommand.storage(settings, files));
@@ -378,12 +369,12 @@ final class ReplicaStart {
 
     private QmpClient startQemu(List<String> command) throws IOException {
         SeedMedium.write(replica);
-        log.info("{} starts as {}", replica.right(), command);
+        log.info("{} is starting with command line {}", replica.right(), command);
         startUnderLeash(Role.QEMU, command);
         return connect("QEMU", Role.QEMU, replica::connectQemu);
     }
 
-    /** Its leash hears of each grant from its first moment, however long this takes. */
+    /** The leash receives every lease grant from the outset, however long the launch takes. */
     private void startUnderLeash(Role role, List<String> command) throws IOException {
         replica.leashes().begins(Optional.of(role));
         try {
@@ -410,7 +401,7 @@ final class ReplicaStart {
         QmpClient with(Duration patience);
     }
 
-    /** A program that fails at once would otherwise be waited for until patience ends. */
+    /** Polls the leash status as well, so that an early exit is reported without a timeout. */
     private QmpClient connect(String program, Role role, Connect connect) {
         var end = System.nanoTime() + settings.patience().toNanos();
         while (!Files.exists(replica.files().qmp(role))) {
@@ -423,9 +414,9 @@ final class ReplicaStart {
             if (System.nanoTime() > end || !Waiting.millis(2)) {
                 throw new HypervisorException(
                         program
-                                + " does not open its QMP socket within "
+                                + " did not open its QMP socket within "
                                 + settings.patience().toSeconds()
-                                + " s; the server is overloaded or its storage hangs.",
+                                + " s. The server is overloaded or its storage is not responding.",
                         true);
             }
         }
@@ -433,7 +424,7 @@ final class ReplicaStart {
             return connect.with(settings.patience());
         } catch (QmpException e) {
             throw new HypervisorException(
-                    program + " does not talk QMP: " + e.getMessage() + "; " + words(role), true);
+                    program + " is not responding on QMP: " + e.getMessage() + "; " + words(role), true);
         }
     }
 
@@ -443,7 +434,7 @@ final class ReplicaStart {
                         .map(LeashStatus::words)
                         .orElse("cause unknown");
         return new HypervisorException(
-                program + " ended while starting (" + status + "): " + words(role), true);
+                program + " exited during startup (" + status + "): " + words(role), true);
     }
 
     private String words(Role role) {
@@ -455,8 +446,8 @@ final class ReplicaStart {
             remains.clear(replica.files(), Optional.of(replica.manifest()));
             replica.files().delete();
         } catch (IOException | RuntimeException e) {
-            // Its manifest stays, so that a later stop, start or clean finds it.
-            log.error("What is left of {} could not be cleared away", replica.right(), e);
+            // Keep the manifest so that a later stop, start or clean finds the leftovers.
+            log.error("{}: cleanup failed", replica.right(), e);
         }
     }
 }

@@ -19,9 +19,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/** Starts replicas, for each VM one at a time. A stop overtakes those that wait or go on. */
+/** Starts replicas, one at a time per VM. A stop cancels queued and running starts. */
 final class ReplicaStarts {
-    /** A start under way or queued, which a stop must be able to overtake. */
+    /** A queued or running start that a stop can cancel. */
     static final class Attempt {
         private final RunRight right;
         private volatile boolean aborted;
@@ -33,7 +33,7 @@ final class ReplicaStarts {
         private void check() {
             if (aborted) {
                 throw new HypervisorException(
-                        "The start of " + right + " was given up: a stop came after it.", false);
+                        "The start of " + right + " was canceled by a stop request.", false);
             }
         }
     }
@@ -42,7 +42,7 @@ final class ReplicaStarts {
         T run(Attempt attempt) throws IOException;
     }
 
-    /** What is started of a replica, and in which order. */
+    /** The startup sequence for one kind of replica. */
     interface StartSteps {
         void run(ReplicaStart start) throws IOException;
     }
@@ -66,7 +66,7 @@ final class ReplicaStarts {
         return started;
     }
 
-    /** Has the VM's starts up to this epoch give up soon. Any thread. */
+    /** Asks the VM's starts up to and including this epoch to abort. Thread-safe. */
     void abort(VmName vm, Epoch upTo) {
         attempts.stream()
                 .filter(a -> a.right.vm().equals(vm) && !a.right.epoch().isAfter(upTo))
@@ -78,10 +78,9 @@ final class ReplicaStarts {
     }
 
     /**
-     * The replica that runs under this right, started now if it does not run yet. Older ones of the
-     * VM are ended first.
+     * Returns the replica for the attempt's run right, starting it if necessary. Older replicas of the VM are killed first.
      *
-     * @param qemu asked only if it does not run yet
+     * @param qemu called only if the replica has to be started
      */
     Replica start(
             Attempt attempt,
@@ -111,9 +110,9 @@ final class ReplicaStarts {
                 throw new HypervisorException(
                         "The start of "
                                 + right
-                                + " came too late: "
+                                + " was superseded: this server already has the newer epoch "
                                 + files.epoch()
-                                + " was here already.",
+                                + ".",
                         false);
             }
             ends.end(files, StopMode.KILL, taps);
@@ -130,7 +129,7 @@ final class ReplicaStarts {
                         files,
                         shared.remains(),
                         tell);
-        // Known from here on, so that a grant during the start reaches its leashes.
+        // Register it now, so that leases granted during startup reach its leashes.
         shared.replicas().add(replica);
         try {
             steps.run(startOf(replica, attempt, installation));

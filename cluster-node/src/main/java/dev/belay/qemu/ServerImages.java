@@ -97,7 +97,7 @@ final class ServerImages implements ImageStore {
         if (!additions.tryAcquire()) {
             return CompletableFuture.failedFuture(
                     new HypervisorException(
-                            "Server %s makes %d images already. Try again when one is done."
+                            "Server %s is already importing %d images. Try again when one has finished."
                                     .formatted(settings.serverName(), MOST_AT_ONCE),
                             false));
         }
@@ -110,7 +110,7 @@ final class ServerImages implements ImageStore {
                         new ImageMaking(settings, this, name, Path.of(file), admission)
                                 .run(begins::complete, LISTENS_WITHIN);
                     } catch (IOException e) {
-                        log.warn("{} cannot become an image", file, e);
+                        log.warn("Could not import {} as an image", file, e);
                         begins.completeExceptionally(
                                 new HypervisorException(
                                         "The file %s cannot be read: %s".formatted(file, e),
@@ -132,10 +132,10 @@ final class ServerImages implements ImageStore {
                 "send the image " + image.name(),
                 () -> {
                     if (!isWhole(image)) {
-                        throw new HypervisorException("it lacks the image as well", true);
+                        throw new HypervisorException("it does not have the image either", true);
                     }
                     if (!sendings.tryAcquire()) {
-                        throw new HypervisorException("it sends others just now", true);
+                        throw new HypervisorException("it is busy sending other images", true);
                     }
                     try {
                         return new ImageSending(paths.file(image), sendings::release);
@@ -160,15 +160,15 @@ final class ServerImages implements ImageStore {
                                 refuseWithoutRoomAt(percent, image.bytes());
                                 lacking.put(
                                         image.reference(),
-                                        "%d %% of it has come".formatted(percent));
+                                        "%d%% transferred".formatted(percent));
                             });
             if (written.bytes() != image.bytes() || !written.sum().equals(image.sum())) {
                 throw new IOException(
-                        "what came is not the image: %d of %d bytes, with the sum %s"
+                        "the received data does not match the image: %d of %d bytes, checksum %s"
                                 .formatted(written.bytes(), image.bytes(), written.sum()));
             }
             finish(part, image);
-            log.info("the image {} is whole here", image.name());
+            log.info("Image {} is now available on this server", image.name());
         } catch (IOException | RuntimeException e) {
             lacking.put(image.reference(), String.valueOf(e.getMessage()));
             throw e;
@@ -201,7 +201,7 @@ final class ServerImages implements ImageStore {
         long free = room.applyAsLong(paths.root());
         if (free < bytes + LEAST_ROOM) {
             throw new HypervisorException(
-                    "It needs %d MiB in %s of server %s, where %d MiB are free and %d have to stay so. Make room there."
+                    "The image needs %d MiB in %s on server %s, but only %d MiB are free, of which %d MiB are reserved. Free up space."
                             .formatted(
                                     bytes >> 20,
                                     paths.root(),
@@ -248,7 +248,7 @@ final class ServerImages implements ImageStore {
             if (ClusterImage.isReference(name) && !lacking.containsKey(name)) {
                 Files.createDirectories(aside);
                 Files.move(file, aside.resolve(name), StandardCopyOption.ATOMIC_MOVE);
-                log.info("the image {} of an earlier cluster is in {} now", name, aside);
+                log.info("Image {} from a previous cluster was moved to {}", name, aside);
             }
         }
         DurableFile.force(paths.root());
@@ -291,7 +291,7 @@ final class ServerImages implements ImageStore {
                 missing.add(image);
                 lacking.merge(
                         image.reference(),
-                        "it has not come yet",
+                        "not transferred yet",
                         (before, next) -> before.isEmpty() ? next : before);
             }
         }
@@ -316,7 +316,7 @@ final class ServerImages implements ImageStore {
                     && !named.get().contains(name)) {
                 Files.deleteIfExists(file);
                 unneeded.remove(file);
-                log.info("the image {} is not needed here any more", name);
+                log.info("Image {} is no longer needed and was removed from this server", name);
             }
         }
     }

@@ -60,12 +60,12 @@ public final class SpecCheck {
             problems.add("A VM needs at least one CPU and 1 MiB of memory.");
         }
         if (spec.nics().size() > QemuCommand.MOST_NICS) {
-            problems.add("A VM has at most " + QemuCommand.MOST_NICS + " network cards.");
+            problems.add("A VM can have at most " + QemuCommand.MOST_NICS + " NICs.");
         }
         // What cloud-init reads takes the place of the last one.
         int most = QemuCommand.MOST_DISKS - (spec.cloudInit().isPresent() ? 1 : 0);
         if (spec.disks().size() > most) {
-            problems.add("A VM has at most " + most + " disks.");
+            problems.add("A VM can have at most " + most + " disks.");
         }
         if (spec.boot().isEmpty() && spec.disks().isEmpty()) {
             problems.add("The VM has neither a kernel nor a disk to boot from.");
@@ -78,7 +78,7 @@ public final class SpecCheck {
         if (spec.cdroms().stream()
                 .flatMap(drive -> drive.image().stream())
                 .anyMatch(path -> !Path.of(path).isAbsolute())) {
-            problems.add("The medium of a CD drive needs an absolute path.");
+            problems.add("The ISO path for a CD drive must be absolute.");
         }
         if (spec.disks().stream().map(DiskSpec::name).distinct().count() < spec.disks().size()) {
             problems.add("Two disks have the same name.");
@@ -88,34 +88,34 @@ public final class SpecCheck {
 
     private static void illegal(NicSpec nic, List<String> problems) {
         if (!MAC.matcher(nic.mac()).matches()) {
-            problems.add("'" + nic.mac() + "' is no MAC address like 52:54:00:12:34:56.");
+            problems.add("'" + nic.mac() + "' is not a valid MAC address (example: 52:54:00:12:34:56).");
         }
         if (!INTERFACE.matcher(nic.bridge()).matches()) {
-            problems.add("'" + nic.bridge() + "' cannot be the name of a bridge.");
+            problems.add("'" + nic.bridge() + "' is not a valid bridge name.");
         }
     }
 
     private static void illegal(DiskSpec disk, List<String> problems) {
         if (!DISK_NAME.matcher(disk.name()).matches()) {
             problems.add(
-                    "The disk name '" + disk.name() + "' is not made of letters, digits, '-'.");
+                    "Disk name '" + disk.name() + "' may contain only letters, digits and '-'.");
         }
         if (!disk.format().equals("raw") && !disk.format().equals("qcow2")) {
             problems.add(
-                    "The disk '"
+                    "Disk '"
                             + disk.name()
-                            + "' has the format '"
+                            + "' has the unsupported format '"
                             + disk.format()
-                            + "'; raw and qcow2 are possible.");
+                            + "'. Use raw or qcow2.");
         }
         if (disk.path().isEmpty()) {
             if (!disk.kind().isMade()) {
-                problems.add("The disk '" + disk.name() + "' needs the path of its file.");
+                problems.add("Disk '" + disk.name() + "' needs a file path.");
             } else if (disk.sizeMiB() <= 0) {
-                problems.add("The disk '" + disk.name() + "' has neither an image nor a size.");
+                problems.add("Disk '" + disk.name() + "' needs an image or a size.");
             }
         } else if (!Path.of(disk.path().get()).isAbsolute()) {
-            problems.add("The disk '" + disk.name() + "' needs an absolute path.");
+            problems.add("Disk '" + disk.name() + "' needs an absolute path.");
         }
     }
 
@@ -144,17 +144,17 @@ public final class SpecCheck {
                 .code(spec.firmware())
                 .filter(code -> !Files.isReadable(code))
                 .map(
-                        "This server has no UEFI for VMs: expected it at %s. Install the package ovmf."
+                        "UEFI firmware for VMs was not found at %s on this server. Install the ovmf package."
                                 ::formatted)
                 .ifPresent(problems::add);
         for (var drive : spec.cdroms()) {
             drive.image()
                     .filter(path ->
-                            !readable("medium of the drive '" + drive.name() + "'", path, problems))
+                            !readable("ISO for drive '" + drive.name() + "' at", path, problems))
                     .ifPresent(_ ->
                             problems.add(
                                     problems.removeLast()
-                                            + " An existing VM can start without it: belay vm eject %s %s."
+                                            + " To start an existing VM without it, run: belay vm eject %s %s."
                                                     .formatted(spec.name(), drive.name())));
         }
         for (var nic : spec.nics()) {
@@ -162,24 +162,24 @@ public final class SpecCheck {
                 problems.add(
                         "This server has no bridge '"
                                 + nic.bridge()
-                                + "'. Make it (ip link add "
+                                + "'. Create it (ip link add "
                                 + nic.bridge()
-                                + " type bridge) or name another in the spec.");
+                                + " type bridge) or specify another bridge for the VM.");
             }
         }
         for (var disk : spec.disks()) {
             disk.path().ifPresent(path -> image(disk, path, problems));
             if (disk.path().filter(path -> isKept(spec, path)).isPresent()) {
                 problems.add(
-                        "The image of the disk '%s', %s, is where this VM's own disks will be. Move it to another folder and name that."
+                        "The image for disk '%s' (%s) is in the directory reserved for this VM's disks. Move it to another directory and update the path."
                                 .formatted(disk.name(), disk.path().get()));
             }
         }
         if (!ReplicaFiles.of(settings.runDir(), spec.name(), LARGE_EPOCH).socketPathsFit()) {
             problems.add(
-                    "The run folder "
+                    "The path of the run directory "
                             + settings.runDir()
-                            + " has too long a path for the sockets of this VM; configure a shorter one.");
+                            + " is too long for this VM's sockets. Configure a shorter path.");
         }
         return List.copyOf(problems);
     }
@@ -222,7 +222,7 @@ public final class SpecCheck {
                 layout == BootLayout.UEFI_ONLY
                         && spec.cdroms().stream().allMatch(drive -> drive.image().isEmpty());
         layout.mismatch(spec.firmware())
-                .map(why -> "The disk '%s' %s".formatted(disk.name(), why))
+                .map(why -> "Disk '%s' %s".formatted(disk.name(), why))
                 .ifPresent((isCertain ? problems : warnings)::add);
     }
 
@@ -232,7 +232,7 @@ public final class SpecCheck {
                     Integer.parseInt(
                             Files.readString(Path.of("/sys/class/net", bridge, "mtu")).strip());
             return Optional.of(
-                            "Its bridge '%s' has an MTU of %d, and guests assume %d. Set the MTU in the guest or by DHCP, or large packets are lost."
+                            "Bridge '%s' has an MTU of %d, but guests assume %d. Set the MTU in the guest or via DHCP, or large packets will be dropped."
                                     .formatted(bridge, mtu, GUEST_MTU))
                     .filter(_ -> mtu < GUEST_MTU);
         } catch (IOException _) {
@@ -253,7 +253,7 @@ public final class SpecCheck {
                 case LegRoom.None(var why) -> problems.add(why);
             }
         } catch (IOException | HypervisorException e) {
-            problems.add("The disk '%s' cannot be here: %s".formatted(disk.name(), e.getMessage()));
+            problems.add("Disk '%s' cannot be stored on this server: %s".formatted(disk.name(), e.getMessage()));
         }
     }
 
@@ -271,7 +271,7 @@ public final class SpecCheck {
                 .distinct()
                 .filter(bridge -> SpanningTree.deafness(bridge).isPositive())
                 .map(bridge ->
-                        "Its bridge '%1$s' has STP on: after each start, move and failover to there, nobody hears the VM for %2$d s. If its network has no loops: ip link set %1$s type bridge stp_state 0"
+                        "Bridge '%1$s' has STP enabled, so the VM is unreachable for %2$d s after every start, migration or failover to this server. If the network has no loops, disable STP: ip link set %1$s type bridge stp_state 0"
                                 .formatted(bridge, SpanningTree.deafness(bridge).toSeconds()))
                 .toList();
     }
@@ -296,7 +296,7 @@ public final class SpecCheck {
     }
 
     private void image(DiskSpec disk, String path, List<String> problems) {
-        var what = "file of the disk '" + disk.name() + "'";
+        var what = "file for disk '" + disk.name() + "' at";
         if (!readable(what, path, problems)) {
             return;
         }
@@ -306,7 +306,7 @@ public final class SpecCheck {
                             + what
                             + " "
                             + path
-                            + " cannot be written by this node. If the guest only reads it, add readOnly: true; an ISO belongs in cdroms. Otherwise mount it read-write.");
+                            + " is not writable by this node. If the guest only reads it, add readOnly: true (list ISOs under cdroms). Otherwise, mount its file system read-write.");
             return;
         }
         switch (format(disk, path)) {

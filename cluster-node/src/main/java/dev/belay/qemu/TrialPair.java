@@ -50,7 +50,7 @@ final class TrialPair implements LockstepProof.Trial {
     private final QemuSettings firstSettings;
     private final QemuHypervisor first;
     private final QemuHypervisor second;
-    private String doing = "preparing it";
+    private String doing = "preparing the test";
 
     /**
      * @param machine as it is configured: a type or a kind of them
@@ -106,7 +106,7 @@ final class TrialPair implements LockstepProof.Trial {
             steps(end);
         } catch (IOException | RuntimeException e) {
             throw new HypervisorException(
-                    "it failed at "
+                    "error while "
                             + doing
                             + ": "
                             + (e instanceof HypervisorException ? e.getMessage() : e.toString()),
@@ -123,16 +123,16 @@ final class TrialPair implements LockstepProof.Trial {
         first.replicas().extend(LIFE, deadline);
         second.replicas().extend(LIFE, deadline);
         Taps.makeBridge(bridge);
-        doing = "starting the first QEMU";
+        doing = "starting the primary";
         get(first.replicas().start(primary, spec, Past.NONE), end);
-        doing = "starting the second QEMU";
+        doing = "starting the secondary";
         var at =
                 get(
                         second.pairs()
                                 .prepareSecondary(
                                         secondary, primary, PairPurpose.LOCKSTEP, spec, Past.NONE),
                         end);
-        doing = "bringing the two into lockstep";
+        doing = "establishing lockstep";
         get(first.pairs().raise(primary, secondary, at, (_, _) -> {}), end);
         get(second.pairs().inLockstep(secondary, primary), end);
         doing = "waiting for checkpoints";
@@ -142,15 +142,15 @@ final class TrialPair implements LockstepProof.Trial {
                         () -> first.checkpoints(primary) >= CHECKPOINTS);
         if (!passed) {
             throw new HypervisorException(
-                    "only %d of %d came".formatted(first.checkpoints(primary), CHECKPOINTS), false);
+                    "only %d of %d completed".formatted(first.checkpoints(primary), CHECKPOINTS), false);
         }
-        doing = "letting the second go on when the first was killed";
+        doing = "failing over to the secondary";
         get(first.replicas().stop(VM, primary.epoch(), StopMode.KILL), end);
         get(second.pairs().goSolo(secondary, primary), end);
         if (second.replicas().running().stream()
                 .noneMatch(status ->
                         status.running() && status.pairRole() instanceof PairRole.Alone)) {
-            throw new HypervisorException("it does not run: " + second.replicas().running(), false);
+            throw new HypervisorException("the secondary is not running: " + second.replicas().running(), false);
         }
     }
 
@@ -175,7 +175,7 @@ final class TrialPair implements LockstepProof.Trial {
                                 CompletableFuture.failedFuture(
                                         e instanceof java.util.concurrent.TimeoutException
                                                 ? new HypervisorException(
-                                                        "it did not end in time", true)
+                                                        "timed out", true)
                                                 : e)));
     }
 

@@ -1,7 +1,4 @@
-/**
- * Runs replicas with QEMU: one storage daemon and one QEMU per replica, each under a leash of its
- * own. {@link QemuHypervisor} is the way in.
- */
+/** Runs VM instances (replicas) on QEMU. Each consists of a storage daemon and a QEMU process, each supervised by its own watchdog (leash). The entry point is {@link QemuHypervisor}. */
 @NullMarked
 package dev.belay.qemu;
 

@@ -124,7 +124,7 @@ public final class Backup implements GuestLine {
             report(writer.prune());
         } catch (IOException | RuntimeException e) {
             source.release();
-            log.warn("The backup of {} failed", job.disks().vm(), e);
+            log.warn("Backup of {} failed", job.disks().vm(), e);
             news.failed(fault.isEmpty() ? explain(job, e) : fault);
             writer.discard();
         } finally {
@@ -178,7 +178,7 @@ public final class Backup implements GuestLine {
         var target = Path.of(job.order().folder()).resolveSibling("");
         // Neither Java nor qemu-img reports the error number.
         if (why.contains("No space left") || why.contains("quota exceeded")) {
-            return "There is no room in %s on %s. Free some space, or choose another directory: older backups are removed only after the new one is complete."
+            return "Not enough free space in %s on %s. Free up space or choose another directory. Older backups are removed only after the new one is complete."
                     .formatted(target, job.disks().server());
         }
         return failure instanceof IOException
@@ -193,13 +193,13 @@ public final class Backup implements GuestLine {
 
     @Override
     public void write(byte[] bytes) {
-        throw new UnsupportedOperationException("A backup takes no input.");
+        throw new UnsupportedOperationException("A backup stream is read-only.");
     }
 
     /** The client is gone, or has read the last line. */
     @Override
     public void close() {
-        abort("It was cancelled.");
+        abort("The backup was canceled.");
         source.release();
         news.end();
     }

@@ -19,7 +19,7 @@ import java.util.stream.Stream;
  */
 final class BackupTarget {
     private static final String ACCEPT =
-            "If the change is intended, make one backup with --accept-mount";
+            "If the change is intended, run one backup with --accept-mount";
 
     private BackupTarget() {}
 
@@ -63,7 +63,7 @@ final class BackupTarget {
         // Looking inside triggers an automount.
         if (!target.isAbsolute() || !Files.isDirectory(target.resolve("."))) {
             throw refusal(
-                    "there is no directory %s. Mount the backup storage, or create the directory"
+                    "directory %s does not exist. Mount the backup storage or create the directory"
                             .formatted(target));
         }
         var real = target.toRealPath();
@@ -127,7 +127,7 @@ final class BackupTarget {
                                 || Files.isDirectory(Path.of(before.folder())));
         if (!isSame) {
             throw refusal(
-                    "%s is not mounted as before: the last backup went to %s at %s, but the directory is now on %s at %s. Mount the backup storage. %s"
+                    "the mount for %s has changed: the last backup went to %s at %s, but the directory is now on %s at %s. Mount the backup storage. %s"
                             .formatted(
                                     target,
                                     before.fileSystem(),

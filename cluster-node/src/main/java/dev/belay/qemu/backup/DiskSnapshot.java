@@ -105,7 +105,7 @@ final class DiskSnapshot {
                 .mapToLong(node -> node.path("image").path("virtual-size").asLong())
                 .findFirst()
                 .orElseThrow(() ->
-                        new HypervisorException("The storage daemon lacks disk " + k + ".", false));
+                        new HypervisorException("The storage daemon has no disk " + k + ".", false));
     }
 
     /** Takes away all that is left of a snapshot, also of one by an earlier process of the node. */
@@ -121,7 +121,7 @@ final class DiskSnapshot {
         while (disks.stream().anyMatch(k -> exports().contains(export(k)))) {
             if (System.nanoTime() > end || !Waiting.millis(Waiting.POLL_MILLIS)) {
                 throw new HypervisorException(
-                        "The storage daemon still serves an old snapshot.", false);
+                        "The storage daemon is still exporting a previous snapshot.", false);
             }
         }
         var there = names(nodes());

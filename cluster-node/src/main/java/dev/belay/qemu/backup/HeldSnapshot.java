@@ -62,7 +62,7 @@ final class HeldSnapshot {
         long free = Files.getFileStore(settings.disksDir()).getUsableSpace();
         if (free < LEAST_ROOM) {
             throw new HypervisorException(
-                    "A backup needs some room in %s for what is written meanwhile, and %d MiB are left there. Make room."
+                    "Not enough free space in %s for guest writes during the backup: only %d MiB left. Free up space."
                             .formatted(settings.disksDir(), free / 1024 / 1024),
                     true);
         }
@@ -104,7 +104,7 @@ final class HeldSnapshot {
             } catch (RuntimeException e) {
                 if (!told) {
                     log.warn(
-                            "The snapshot of {} cannot be taken away yet, and is tried again every {} s: {}",
+                            "Could not remove the snapshot of {}; retrying every {} s: {}",
                             replica.right(),
                             AGAIN.toSeconds(),
                             e.getMessage());

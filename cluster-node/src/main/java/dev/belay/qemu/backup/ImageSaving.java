@@ -69,7 +69,7 @@ public final class ImageSaving {
             if (process.waitFor() != 0) {
                 throw new HypervisorException(
                         isBrokenOff()
-                                ? "It was broken off."
+                                ? "The copy was canceled."
                                 : "The disk could not be saved to %s: %s"
                                         .formatted(Path.of(words.getLast()).getFileName(), last),
                         true);
@@ -84,7 +84,7 @@ public final class ImageSaving {
 
     private synchronized Process start(ProcessBuilder command) throws IOException {
         if (brokenOff) {
-            throw new HypervisorException("It was broken off.", true);
+            throw new HypervisorException("The copy was canceled.", true);
         }
         var started = command.start();
         running = started;

@@ -50,7 +50,7 @@ public final class OfflineSource implements BackupSource {
     public void requireUnchanged() throws IOException {
         if (!stamps.equals(stamps(files))) {
             throw new HypervisorException(
-                    "The VM was started, or its disks were changed, during the backup. Back it up again.",
+                    "The VM was started or its disks were modified during the backup. Run the backup again.",
                     false);
         }
     }

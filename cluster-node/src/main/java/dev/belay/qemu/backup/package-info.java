@@ -1,4 +1,4 @@
-/** Copies disks of VMs that run, as they were at one moment. */
+/** Takes point-in-time backups of VM disks, including those of running VMs. */
 @NullMarked
 package dev.belay.qemu.backup;
 

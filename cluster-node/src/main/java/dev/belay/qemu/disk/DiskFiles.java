@@ -158,9 +158,9 @@ public final class DiskFiles {
         var result = Tool.run(settings.patience(), command);
         if (!result.ok()) {
             throw new HypervisorException(
-                    "The disk '"
+                    "Disk '"
                             + disk.name()
-                            + "' could not be made at "
+                            + "' could not be created at "
                             + overlay
                             + ": "
                             + result.complaint(),

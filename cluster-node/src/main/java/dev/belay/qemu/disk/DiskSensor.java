@@ -17,7 +17,7 @@ import java.util.Optional;
  */
 public final class DiskSensor implements Sensor {
     private static final String FULL =
-            "it has no room left (belay vm disks --remove takes away what deleted VMs left)";
+            "no free space left (remove orphaned disks with belay vm disks --remove)";
 
     /**
      * With less free space than this, the disk counts as full: guests would fill it in a moment.
@@ -48,7 +48,7 @@ public final class DiskSensor implements Sensor {
 
     @Override
     public List<Component> known() {
-        return List.of(seen(Health.UNKNOWN, "it has not answered yet"));
+        return List.of(seen(Health.UNKNOWN, "no response yet"));
     }
 
     @Override
@@ -64,7 +64,7 @@ public final class DiskSensor implements Sensor {
     private String warning() {
         var folder = disks.toFile();
         return folder.getUsableSpace() < folder.getTotalSpace() / 10
-                ? "less than a tenth of it is free (belay vm disks --remove takes away what deleted VMs left)"
+                ? "less than 10% free space (remove orphaned disks with belay vm disks --remove)"
                 : "";
     }
 
@@ -74,7 +74,7 @@ public final class DiskSensor implements Sensor {
             DiskWatch.touch(disks);
             return full(disks);
         } catch (IOException e) {
-            return Optional.of("nothing can be written there: " + e.getMessage());
+            return Optional.of("not writable: " + e.getMessage());
         }
     }
 
@@ -88,7 +88,7 @@ public final class DiskSensor implements Sensor {
         return mounts.again()
                 .missing(disks)
                 .map(mount ->
-                        "it is not mounted at %s, though /etc/fstab says so".formatted(mount));
+                        "%s is listed in /etc/fstab but is not mounted".formatted(mount));
     }
 
     private Component seen(Health health, String why) {

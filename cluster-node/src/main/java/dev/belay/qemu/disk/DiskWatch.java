@@ -88,14 +88,14 @@ public final class DiskWatch {
         while (Waiting.millis(patience.look().toMillis()) && isNeeded.getAsBoolean()) {
             if (written.isDone()) {
                 if (unanswered >= patience.looks()) {
-                    log.info("The disk with {} works again", folder);
+                    log.info("Storage at {} has recovered", folder);
                 }
                 unanswered = 0;
                 // A thread of the system's own: it may wait for that disk for ever.
                 written = CompletableFuture.runAsync(this::write, DiskWatch::start);
             } else if (++unanswered == patience.looks()) {
                 log.warn(
-                        "The disk with {} has answered nothing for {} ms",
+                        "Storage at {} has not responded for {} ms",
                         folder,
                         patience.look().multipliedBy(patience.looks()).toMillis());
             }
@@ -112,7 +112,7 @@ public final class DiskWatch {
             touch(folder);
         } catch (IOException e) {
             // It answers. QEMU hears such things by itself.
-            log.debug("The disk with {} fails", folder, e);
+            log.debug("Storage at {} failed a test write", folder, e);
         }
     }
 
@@ -122,11 +122,11 @@ public final class DiskWatch {
                 CompletableFuture.supplyAsync(() -> DiskSensor.trouble(folder), DiskWatch::start);
         var why =
                 trouble.completeOnTimeout(
-                                Optional.of("it does not answer"),
+                                Optional.of("not responding"),
                                 limit.toMillis(),
                                 TimeUnit.MILLISECONDS)
                         .join();
-        why.ifPresent(text -> log.warn("The disk with {} does not work now: {}", folder, text));
+        why.ifPresent(text -> log.warn("Storage at {} is unavailable: {}", folder, text));
         return why.isEmpty();
     }
 

@@ -69,7 +69,7 @@ final class EarlierLegs {
         LegMarks.beginAnew(coming.get(), epoch);
         Files.move(coming.get(), paths.folder(vm), StandardCopyOption.ATOMIC_MOVE);
         LegMarks.force(paths.root(), StandardOpenOption.READ);
-        log.info("{} goes on with the disks of an earlier VM '{}'", vm, legacy.vm());
+        log.info("{} is reusing the disks of former VM '{}'", vm, legacy.vm());
     }
 
     private Optional<Path> find(Legacy legacy) throws IOException {
@@ -108,7 +108,7 @@ final class EarlierLegs {
         var state = takenIn(vm, mark);
         move(paths.folder(vm), aside);
         log.warn(
-                "The disks of an earlier VM '{}' are in {} now{}. Remove them when nobody needs them",
+                "Disks of former VM '{}' were moved to {}{}. Remove them when they are no longer needed",
                 vm,
                 aside,
                 state);
@@ -120,7 +120,7 @@ final class EarlierLegs {
             setAside(vm, aside);
         } catch (IOException e) {
             log.warn(
-                    "The disks of an earlier VM '{}' go to {} as they are: {}",
+                    "Moving the disks of former VM '{}' to {} unchanged: {}",
                     vm,
                     aside,
                     e.getMessage());
@@ -159,7 +159,7 @@ final class EarlierLegs {
             if (LegMarks.since(aside).filter(past::owns).isPresent()) {
                 Files.move(aside, paths.folder(vm), StandardCopyOption.ATOMIC_MOVE);
                 LegMarks.force(paths.root(), StandardOpenOption.READ);
-                log.info("{} goes on with the disks that were in {}", vm, aside);
+                log.info("{} is reusing the disks from {}", vm, aside);
                 return;
             }
         }
@@ -169,7 +169,7 @@ final class EarlierLegs {
     private String takenIn(VmName vm, Optional<Mark> mark) throws IOException {
         if (mark.filter(m -> m.kind() == Mark.Kind.OVERLAID).isEmpty()) {
             paths.removeOverlays(vm);
-            return mark.isEmpty() ? "" : "; they are no whole copies";
+            return mark.isEmpty() ? "" : "; they are incomplete copies";
         }
         try {
             settle.takeIn(vm, mark.get());
@@ -177,8 +177,8 @@ final class EarlierLegs {
         } catch (HypervisorException | IOException e) {
             // No reason to keep the new VM waiting: the overlays name what is below them by a path
             // that goes with them.
-            log.warn("The newest bytes of an earlier VM '{}' stay beside its disks", vm, e);
-            return "; their newest bytes are beside them, in overlays that could not be taken in";
+            log.warn("Could not merge the overlays of former VM '{}'; keeping them next to its disks", vm, e);
+            return "; the latest writes are in overlay files next to them, which could not be merged";
         }
     }
 

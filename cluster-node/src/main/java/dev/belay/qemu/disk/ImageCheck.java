@@ -48,7 +48,7 @@ public final class ImageCheck {
                 case ImageContent.Qcow2 _
                         when disk.writesToPath() || named.isPresent() || isBuiltOnOthers(path) ->
                         new Unfit(
-                                "%s looks like a qcow2 image. If it is one, write format: qcow2; if a guest wrote that into its raw disk, write format: raw."
+                                "%s looks like a qcow2 image. If it is, set format: qcow2. If it is a raw disk to which a guest wrote a qcow2 header, set format: raw."
                                         .formatted(what(disk, path)));
                 case ImageContent.Qcow2 _ -> new Format("qcow2");
                 case ImageContent.Differencing _ ->
@@ -56,12 +56,12 @@ public final class ImageCheck {
                 // A volume may hold anything, and none is downloaded.
                 case ImageContent.Foreign(var what, var remedy) when !path.startsWith("/dev/") ->
                         new Unfit(
-                                "%s is %s. On this server: %s. Then name the new file; or write format: raw if the guest shall see it as it is."
+                                "%s is %s. On this server, run: %s. Then specify the new file. To present the file to the guest unchanged, set format: raw."
                                         .formatted(what(disk, path), what, remedy));
                 case ImageContent.Foreign _, ImageContent.Other _ ->
                         named.equals(Optional.of("qcow2"))
                                 ? new Unfit(
-                                        "%s is no qcow2 image, whatever its name says. If it is a raw one, write format: raw."
+                                        "%s is not a qcow2 image, despite its name. If it is a raw image, set format: raw."
                                                 .formatted(what(disk, path)))
                                 : new Format("raw");
             };
@@ -84,7 +84,7 @@ public final class ImageCheck {
         var info = info(path, disk.format());
         if (!info.result().ok()) {
             problems.add(
-                    "%s is no %s image: %s"
+                    "%s is not a valid %s image: %s"
                             .formatted(what, disk.format(), info.result().complaint()));
             return problems;
         }
@@ -94,13 +94,13 @@ public final class ImageCheck {
         }
         if (disk.sizeMiB() > 0 && disk.sizeMiB() * QemuImg.MIB < size) {
             problems.add(
-                    "%s has %d MiB, and sizeMiB is %d. Give at least as much, or leave sizeMiB out: a disk can only begin larger than its image."
+                    "%s is %d MiB, but sizeMiB is %d. A disk cannot be smaller than its image. Increase sizeMiB or omit it."
                             .formatted(what, Math.ceilDiv(size, QemuImg.MIB), disk.sizeMiB()));
         }
         missingBelow(info.told())
                 .ifPresent(missing ->
                         problems.add(
-                                "%s is built on %s, which is not on this server. Put it there, or make one file of both where they are: qemu-img convert -O qcow2 %s <new file>"
+                                "%s depends on backing file %s, which does not exist on this server. Copy it here, or flatten the image on a machine that has both files: qemu-img convert -O qcow2 %s <new file>"
                                         .formatted(what, missing, word(path))));
         return problems;
     }
@@ -117,10 +117,10 @@ public final class ImageCheck {
             var why =
                     QemuImg.isLocked(info.result())
                             ? Optional.of(
-                                    "is in use: another program writes to it. End that first, or name a copy of it.")
+                                    "is in use: another program has it open for writing. Stop that program or use a copy of the file.")
                             : end.trouble(Path.of(file), info.told().path("format").asText(format));
             if (why.isPresent()) {
-                var below = file.equals(path) ? "" : " is built on %s, which".formatted(word(file));
+                var below = file.equals(path) ? "" : " depends on backing file %s, which".formatted(word(file));
                 return Optional.of(what(disk, path) + below + " " + why.get());
             }
             var image = info.told();
@@ -136,7 +136,7 @@ public final class ImageCheck {
     public Optional<String> unfitMedium(String drive, String path) {
         return troubleOfMedium(Path.of(path))
                 .map(why ->
-                        "The medium of the drive '%s', %s, %s".formatted(drive, word(path), why));
+                        "The ISO for drive '%s' (%s) %s".formatted(drive, word(path), why));
     }
 
     private Optional<String> troubleOfMedium(Path file) {
@@ -149,9 +149,9 @@ public final class ImageCheck {
             }
             return switch (ImageContent.of(file)) {
                 case ImageContent.Qcow2 _ ->
-                        Optional.of("is a qcow2 image. Make it a disk of the VM instead.");
+                        Optional.of("is a qcow2 image. Attach it as a disk instead.");
                 case ImageContent.Foreign(var what, var remedy) ->
-                        Optional.of("is %s. On this server: %s".formatted(what, remedy));
+                        Optional.of("is %s. On this server, run: %s".formatted(what, remedy));
                 case ImageContent.Differencing _ -> Optional.of("is a VHD, not an ISO.");
                 case ImageContent.Other _ -> end.trouble(file, "raw");
             };
@@ -161,7 +161,7 @@ public final class ImageCheck {
     }
 
     private static String what(DiskSpec disk, String path) {
-        return "The file of the disk '%s', %s,".formatted(disk.name(), word(path));
+        return "The file for disk '%s' (%s)".formatted(disk.name(), word(path));
     }
 
     /** The first file that is not there of those that an image is built on. */

@@ -28,7 +28,7 @@ public sealed interface ImageContent {
     record Differencing() implements ImageContent {
         static final String REMEDY =
                 "Merge it with its parent first: in Hyper-V delete the checkpoint or use Merge-VHD; in XenServer export the whole disk.";
-        static final String WHY = "is a differencing VHD, which lacks its parent's data. " + REMEDY;
+        static final String WHY = "is a differencing VHD and does not contain its parent's data. " + REMEDY;
     }
 
     /** Nothing that is known: a raw disk is made of anything. */
@@ -60,7 +60,7 @@ public sealed interface ImageContent {
         var text = new String(head, StandardCharsets.ISO_8859_1).stripLeading();
         return text.toLowerCase(Locale.ROOT).matches("(?s)<(!doctype )?html.*")
                 ? new Foreign(
-                        "a web page, not the image that it was to be",
+                        "a web page, not an image",
                         "curl -fLo %s <address>".formatted(Tool.word(file)))
                 : new Other();
     }

@@ -58,7 +58,7 @@ public final class ImageEnd {
             return least <= length || (format.equals("qcow2") && isWhole(image))
                     ? Optional.empty()
                     : Optional.of(
-                            "ends early: it has %s, and should have %s at least. Download or copy it again; if that is still under way, wait for its end."
+                            "is truncated: its size is %s but should be at least %s. Download or copy it again, or wait if the transfer is still in progress."
                                     .formatted(
                                             size(length, least - length),
                                             size(least, least - length)));
@@ -73,7 +73,7 @@ public final class ImageEnd {
                 .flatMap(image -> trouble(Path.of(image), disk.format()))
                 .ifPresent(why -> {
                     throw new HypervisorException(
-                            "The image of the disk '%s', %s, %s"
+                            "The image for disk '%s' (%s) %s"
                                     .formatted(
                                             disk.name(), Tool.word(disk.path().orElseThrow()), why),
                             true);

@@ -55,7 +55,7 @@ public record ImagePaths(Path root, UefiFiles uefi) {
         var path = Path.of(file);
         return root.equals(path.getParent()) && !Files.exists(path)
                 ? Optional.of(
-                        "The image '%s' is not whole on this server. How far it is, tells: belay image list."
+                        "Image '%s' has not been fully transferred to this server. Check progress with: belay image list."
                                 .formatted(ClusterImage.shown(String.valueOf(path.getFileName()))))
                 : Optional.empty();
     }

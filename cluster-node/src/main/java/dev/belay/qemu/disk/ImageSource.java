@@ -62,7 +62,7 @@ public final class ImageSource {
                 };
         var format = told.path("format").asText();
         if (content instanceof ImageContent.Foreign(var what, var remedy) && format.equals("raw")) {
-            throw refusal(file, "is %s. On this server: %s. Then add the new file.", what, remedy);
+            throw refusal(file, "is %s. On this server, run: %s. Then add the new file.", what, remedy);
         }
         long length = refuseOtherFiles(file, told);
         var trouble = end.trouble(file, format);
@@ -99,7 +99,7 @@ public final class ImageSource {
         if (told.has("backing-filename") || told.at("/format-specific/data").has("data-file")) {
             throw refusal(
                     file,
-                    "is built on another file. Make one of both where they are: qemu-img convert -O qcow2 %s <new file>. Then add that.",
+                    "depends on another file. Flatten it on a machine that has both files: qemu-img convert -O qcow2 %s <new file>. Then add the new file.",
                     Tool.word(file.toString()));
         }
         var extents = told.at("/format-specific/data/extents");
@@ -108,12 +108,12 @@ public final class ImageSource {
             var name = extent.path("filename").asText();
             var path = Path.of(name);
             if (!path.isAbsolute() || !folder(path).equals(folder(file))) {
-                throw refusal(file, "needs %s. Put both into one folder.", name);
+                throw refusal(file, "depends on %s. Put both files in the same directory.", name);
             }
             if (!path.equals(file) && !name.toLowerCase(Locale.ROOT).endsWith(".vmdk")) {
                 throw refusal(
                         file,
-                        "needs %s, whose name does not end in .vmdk: it may be the disk of another VM. Export the image anew, as one file.",
+                        "depends on %s, which does not end in .vmdk and might be another VM's disk. Export the image again as a single file.",
                         name);
             }
             length += length(path);
@@ -145,7 +145,7 @@ public final class ImageSource {
         if (QemuImg.isLocked(said)) {
             throw refusal(
                     file,
-                    "is in use: another program writes to it. End that first, or add a copy of it.");
+                    "is in use: another program has it open for writing. Stop that program or add a copy of the file.");
         }
         try {
             if (said.ok()) {
@@ -163,7 +163,7 @@ public final class ImageSource {
         }
         throw refusal(
                 file,
-                "is damaged, or was cut off: %s. Download or copy it again.",
+                "is damaged or truncated: %s. Download or copy it again.",
                 said.complaint());
     }
 
@@ -202,7 +202,7 @@ public final class ImageSource {
         if (last - SLACK > source.length()) {
             throw refusal(
                     source.file(),
-                    "ends early: it has %d MiB, and should have %d MiB at least. Download or copy it again.",
+                    "is truncated: its size is %d MiB but should be at least %d MiB. Download or copy it again.",
                     source.length() / QemuImg.MIB,
                     Math.ceilDiv(last, QemuImg.MIB));
         }

@@ -130,7 +130,7 @@ public final class LegFiles {
                 throw new HypervisorException(
                         "The disks of "
                                 + vm
-                                + " on this server were being filled when the pair ended, and are no whole copies. Nothing was started; start it on the server where it ran last.",
+                                + " on this server are incomplete because their sync was interrupted. The VM was not started; start it on the server where it last ran.",
                         true);
             }
             settle(vm, mark.get());
@@ -166,7 +166,7 @@ public final class LegFiles {
         var leg = paths.leg(vm, disk);
         if (!Files.exists(leg)) {
             throw new HypervisorException(
-                    "The disk '%s' of %s was in %s and is gone. Is the disk with that folder mounted? Nothing was started here: only a server that has the disk can start the VM. Mount it or bring the file back, and the VM starts by itself. If it is lost, that folder on another server may have an older state of it; if none will do, delete the VM and create it anew."
+                    "Disk '%s' of %s is missing from %s, so the VM cannot start on this server. Check that the file system is mounted, or restore the file; the VM then starts automatically. If the file is lost, another server may have an older copy in the same directory. If there is no usable copy, delete and recreate the VM."
                             .formatted(disk.name(), vm, leg),
                     true);
         }
@@ -187,7 +187,7 @@ public final class LegFiles {
                 || mark.filter(m -> m.kind() != Mark.Kind.OVERLAID).isPresent()
                 || !files.values().stream().allMatch(Files::exists)) {
             throw new HypervisorException(
-                    "%s has no complete, current copy of all disks of '%s'. Disks that were just added or inherited get there at the next start. See: belay vm disks %2$s"
+                    "%s does not have a complete, up-to-date copy of every disk of '%s'. Newly added or inherited disks appear there at the next start. See: belay vm disks %2$s"
                             .formatted(paths.root(), vm),
                     true);
         }
@@ -230,13 +230,13 @@ public final class LegFiles {
         for (var file : overlays) {
             if (!Files.exists(file)) {
                 throw new HypervisorException(
-                        "The newest bytes of the disk '"
+                        "The latest writes to disk '"
                                 + disk
                                 + "' of "
                                 + vm
                                 + " are in "
                                 + file
-                                + ", which is gone; nothing was started. Bring the file back. Only if it is lost for good and an older state of the disk will do, delete "
+                                + ", which is missing. The VM was not started. Restore the file. Only if it is permanently lost and you accept an older state of the disk, delete "
                                 + paths.markFile(vm)
                                 + ".",
                         false);
@@ -270,7 +270,7 @@ public final class LegFiles {
         var filled = marks.filled(vm);
         if (filled.filter(before -> !epoch.isAfter(before)).isPresent()) {
             throw new HypervisorException(
-                    "The disks of %s on this server were whole copies at %s already; the order to fill them at %s comes too late. Nothing was changed."
+                    "The disks of %s on this server were already in sync at epoch %s, so the sync request for epoch %s is stale. Nothing was changed."
                             .formatted(vm, filled.get(), epoch),
                     true);
         }
@@ -295,7 +295,7 @@ public final class LegFiles {
             if (!isAsLarge(leg, sizes.get(k))) {
                 if (Files.exists(leg) && Files.size(leg) > sizes.get(k)) {
                     log.warn(
-                            "{} was larger than its VM's specification says, and is no more. To enlarge a disk: belay vm change",
+                            "{} was larger than the VM specification allows and is being recreated. To grow a disk, use belay vm change",
                             leg);
                 }
                 Files.deleteIfExists(leg);
@@ -335,7 +335,7 @@ public final class LegFiles {
         }
         if (stated == 0 && here == 0) {
             throw new HypervisorException(
-                    "The size of the disk '%s' is unknown here, because its image %s is missing. Bring the image back; or stop the VM and replace 'image' by 'sizeMiB' in its file (belay vm disks shows the size)."
+                    "The size of disk '%s' is unknown on this server because its image %s is missing. Restore the image, or stop the VM and replace 'image' with 'sizeMiB' in its file (belay vm disks shows the size)."
                             .formatted(disk.name(), disk.path().orElseThrow()),
                     true);
         }
@@ -448,7 +448,7 @@ public final class LegFiles {
             paths.vmOf(folder)
                     .filter(name -> folder.equals(paths.folder(name)))
                     .ifPresentOrElse(
-                            vms::add, () -> log.debug("{} is no VM's and stays as it is", folder));
+                            vms::add, () -> log.debug("{} does not belong to a VM; ignoring it", folder));
         }
         return vms;
     }
@@ -469,7 +469,7 @@ public final class LegFiles {
         var note = paths.setBackFile(vm);
         if (Files.exists(note)) {
             throw new HypervisorException(
-                    "This server was set back to an earlier state, from a backup or a snapshot, and the disks of %s with it. Nothing was started here: a server with newer ones can start it. Only if there is none and these will do, delete %s."
+                    "This server was rolled back to a backup or snapshot, including the disks of %s. The VM was not started here; a server with newer disks can start it. Only if there is none and you accept the older data, delete %s."
                             .formatted(vm, note),
                     true);
         }
@@ -495,7 +495,7 @@ public final class LegFiles {
                 marks.sync(vm);
             } catch (IOException e) {
                 log.warn(
-                        "The copies in {} will be compared, or made anew: {}",
+                        "Disk copies in {} will need a comparison or a full resync: {}",
                         paths.folder(vm),
                         e.getMessage());
             }
@@ -509,7 +509,7 @@ public final class LegFiles {
             }
         } catch (IOException e) {
             log.warn(
-                    "{} cannot be looked through: {}. Belay leaves all that is in it as it is. Of no harm to the other VMs; this one does not start from it while its mark.json cannot be read.",
+                    "Cannot scan {}: {}. Its contents are left untouched. The VM cannot start from this directory until its mark.json is readable; other VMs are not affected.",
                     paths.folder(vm),
                     e.getMessage());
         }

@@ -66,13 +66,13 @@ public final class LegInventory {
 
     private static String offer(VmName vm, Path folder, String disk) throws IOException {
         var leg = LegPaths.leg(folder, disk);
-        return "It begins with new disks. A VM '%s' of an earlier cluster left its disk '%s' there: %s, last written at %s%s. To go on with that one, name a copy of it as the disk's image; take the newest that any server has"
+        return "The VM starts with new disks. VM '%s' from a previous cluster left its disk '%s' at %s, last modified %s%s. To reuse that disk, find the newest version across all servers and specify a copy of it as the disk's image"
                 .formatted(
                         vm,
                         disk,
                         leg,
                         written(leg),
-                        isWhole(LegMarks.of(folder), disk) ? "" : " and not the whole disk");
+                        isWhole(LegMarks.of(folder), disk) ? "" : " (incomplete)");
     }
 
     private static Instant written(Path leg) throws IOException {
@@ -106,7 +106,7 @@ public final class LegInventory {
                                 isWhole(mark, disk)));
             }
         } catch (IOException | HypervisorException e) {
-            log.warn("{} cannot be looked through", folder, e);
+            log.warn("Cannot scan {}", folder, e);
         }
         return found;
     }
@@ -134,13 +134,13 @@ public final class LegInventory {
         }
         if (!LegMarks.since(folder).equals(file.began())) {
             throw new HypervisorException(
-                    leg + " belongs to another VM by now. Nothing was removed.", false);
+                    leg + " now belongs to another VM. Nothing was removed.", false);
         }
         for (var overlay : LegPaths.overlays(folder, file.disk())) {
             Files.deleteIfExists(overlay);
         }
         Files.delete(leg);
-        log.warn("{} was removed, as an operator asked", leg);
+        log.warn("{} was removed at an operator's request", leg);
         if (LegPaths.legs(folder).isEmpty()) {
             LegPaths.removeNotes(folder);
         }

@@ -51,7 +51,7 @@ public final class LegRoom {
         var full = DiskSensor.full(folder);
         if (full.isPresent()) {
             return new None(
-                    "The disk '%s' would be in %s: %s".formatted(disk.name(), folder, full.get()));
+                    "Disk '%s' cannot be stored in %s: %s".formatted(disk.name(), folder, full.get()));
         }
         var tooLarge = tooLarge(folder, disk, size);
         if (tooLarge.isPresent()) {
@@ -64,10 +64,10 @@ public final class LegRoom {
         long data = disk.path().map(image -> images.used(disk.name(), Path.of(image))).orElse(0L);
         return data > all
                 ? new None(
-                        "The image of the disk '%s' holds %s, and the file system of %s has %s in all. Keep the disks on a larger one."
+                        "The image for disk '%s' contains %s of data, but the file system at %s has a capacity of only %s. Store the disks on a larger file system."
                                 .formatted(disk.name(), amount(data), folder, amount(all)))
                 : new Little(
-                        "The disk '%s' may grow to %s, and the file system of %s has %s in all: once that is full, the VM stands still"
+                        "Disk '%s' can grow to %s, but the file system at %s has a capacity of only %s. The VM is paused if the file system fills up"
                                 .formatted(disk.name(), amount(size), folder, amount(all)));
     }
 
@@ -86,7 +86,7 @@ public final class LegRoom {
                         .sum();
         long free = needed == 0 ? 0 : paths.root().toFile().getUsableSpace();
         return Optional.of(
-                        "The backup needs %s in %s, and %s are free. Free some space; belay vm disks lists old disks."
+                        "The backup needs %s in %s, but only %s are free. Free up space; belay vm disks lists orphaned disks."
                                 .formatted(amount(needed), paths.root(), amount(free)))
                 .filter(_ -> needed > free);
     }
@@ -109,7 +109,7 @@ public final class LegRoom {
         long most = largestFile(folder, size);
         return most < size
                 ? Optional.of(
-                        "The disk '%s' has %s, and the file system of %s takes files of %s at most. Make the disk smaller (sizeMiB counts in MiB), or keep the disks on another file system, XFS say."
+                        "Disk '%s' is %s, but the file system at %s has a maximum file size of %s. Reduce the disk size (sizeMiB is in MiB) or store the disks on another file system, such as XFS."
                                 .formatted(disk.name(), amount(size), folder, amount(most)))
                 : Optional.empty();
     }

@@ -139,7 +139,7 @@ public final class LegSums {
         for (long at = range.from(); at < range.end(); ) {
             buffer.clear();
             if (file.read(buffer, at) <= 0) {
-                throw new IOException("the disk has become smaller");
+                throw new IOException("the disk shrank while it was being read");
             }
             buffer.flip();
             buffer.limit((int) Math.min(buffer.limit(), range.end() - at));
@@ -179,7 +179,7 @@ public final class LegSums {
             try {
                 digest = MessageDigest.getInstance("MD5");
             } catch (NoSuchAlgorithmException e) {
-                throw new AssertionError("every Java has it", e);
+                throw new AssertionError("MD5 is unavailable", e);
             }
         }
 
@@ -206,7 +206,7 @@ public final class LegSums {
     public List<Range> differing(LegSums other, int most) {
         if (other.size != size) {
             throw new IllegalArgumentException(
-                    "Expected two disks of the same size, but got %d and %d bytes"
+                    "Disk sizes differ: %d and %d bytes"
                             .formatted(size, other.size));
         }
         var found = new ArrayList<Range>();

@@ -118,7 +118,7 @@ final class NewLegs {
             var leg = paths.leg(vm, disk);
             if (Files.size(leg) < disk.sizeMiB() * QemuImg.MIB) {
                 enlarge(leg, disk);
-                log.info("{} has {} MiB now", leg, disk.sizeMiB());
+                log.info("{} was resized to {} MiB", leg, disk.sizeMiB());
             }
         }
     }

@@ -62,11 +62,11 @@ public final class QemuImg {
         var words = new ArrayList<>(List.of(program));
         words.addAll(List.of(command));
         words.addAll(List.of("-U", "--output=json", "-f", disk.format(), image));
-        var result = run("be measured from " + image, disk.name(), words);
+        var result = run("be sized from " + image, disk.name(), words);
         try {
             return StoredJson.MAPPER.readTree(result);
         } catch (JsonProcessingException e) {
-            throw new HypervisorException("qemu-img tells nothing of " + image, true);
+            throw new HypervisorException("qemu-img returned invalid output for " + image, true);
         }
     }
 
@@ -78,7 +78,7 @@ public final class QemuImg {
         long free = Files.getFileStore(to.getParent()).getUsableSpace();
         if (needed > free) {
             throw new HypervisorException(
-                    "The disk '%s' needs %d MiB for a copy of %s, and %s has %d MiB left. Nothing was copied; make room there."
+                    "Disk '%s' needs %d MiB for a copy of %s, but %s has only %d MiB free. Nothing was copied. Free up space."
                             .formatted(
                                     disk.name(), needed / MIB, image, to.getParent(), free / MIB),
                     true);
@@ -121,7 +121,7 @@ public final class QemuImg {
      */
     void overlay(DiskSpec disk, Path overlay, Path below, String format) {
         run(
-                "get its overlay " + overlay,
+                "be set up with overlay " + overlay,
                 disk.name(),
                 List.of(
                         program,
@@ -139,7 +139,7 @@ public final class QemuImg {
     /** Writes an overlay into what is below it. */
     void commit(String disk, Path overlay) {
         run(
-                "take in " + overlay,
+                "be merged with overlay " + overlay,
                 disk,
                 List.of(program, "commit", "-q", "-d", "-f", "qcow2", overlay.toString()));
     }
@@ -153,7 +153,7 @@ public final class QemuImg {
         var result = Tool.run(LIMIT, command);
         if (!result.ok()) {
             throw new HypervisorException(
-                    "The disk '" + disk + "' could not " + aim + ": " + result.complaint(), true);
+                    "Disk '" + disk + "' could not " + aim + ": " + result.complaint(), true);
         }
         return result.output();
     }

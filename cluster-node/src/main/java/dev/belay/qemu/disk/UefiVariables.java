@@ -77,14 +77,14 @@ final class UefiVariables {
      */
     static byte[] enrolled(byte[] flash) throws IOException {
         var in = littleEndian(flash);
-        require(flash.length > HEADER, "it is not a variable store");
+        require(flash.length > HEADER, "not a UEFI variable store");
         int store = Short.toUnsignedInt(in.getShort(VOLUME_HEADER_LENGTH_AT));
         require(
                 store + STORE_HEADER <= flash.length && has(flash, store, STORE),
-                "it is not a variable store");
+                "not a UEFI variable store");
         int first = aligned(store + STORE_HEADER);
         long end = store + Integer.toUnsignedLong(in.getInt(store + GUID));
-        require(first <= end && end <= flash.length, "its size is wrong");
+        require(first <= end && end <= flash.length, "invalid variable store size");
         var out = flash.clone();
         Arrays.fill(out, first, (int) end, ERASED);
         int at = first;
@@ -92,7 +92,7 @@ final class UefiVariables {
         for (var variable : variables(flash, first, end)) {
             var extended = withCertificates(variable);
             changed |= extended.length > variable.length;
-            require(at + extended.length <= end, "it is full");
+            require(at + extended.length <= end, "the variable store is full");
             System.arraycopy(extended, 0, out, at, extended.length);
             at = aligned(at + extended.length);
         }

@@ -42,7 +42,7 @@ public final class StepNews {
                             + "\n")
                     .getBytes(StandardCharsets.UTF_8);
         } catch (JsonProcessingException e) {
-            throw new IllegalStateException("Numbers and texts can always be written", e);
+            throw new IllegalStateException("Could not serialize the progress report", e);
         }
     }
 

@@ -52,7 +52,7 @@ public final class Tool {
             if (!process.waitFor(limit.toMillis(), TimeUnit.MILLISECONDS)) {
                 process.destroyForcibly();
                 return new Result(
-                        -1, command.getFirst() + " took longer than " + limit.toMillis() + " ms");
+                        -1, command.getFirst() + " timed out after " + limit.toMillis() + " ms");
             }
             // A background child may hold the pipe open after the program's end; its words are
             // not waited for.

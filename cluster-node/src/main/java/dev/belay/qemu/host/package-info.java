@@ -1,7 +1,4 @@
-/**
- * What this server has and how it is asked: settings, helper programs, files, waiting. Knows no
- * QEMU that runs.
- */
+/** Host-level utilities: settings, external commands, files and waiting. Independent of any running QEMU. */
 @NullMarked
 package dev.belay.qemu.host;
 

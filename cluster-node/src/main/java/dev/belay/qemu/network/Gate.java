@@ -36,7 +36,7 @@ public final class Gate {
     private static final long NANOS_PER_MILLI = 1_000_000;
 
     public static final String REMEDY =
-            "Install the package nftables, run the node as root, and use a kernel with NF_TABLES_NETDEV.";
+            "Install the nftables package, run the node as root, and use a kernel with NF_TABLES_NETDEV.";
 
     private static final int ATTEMPTS = 3;
 
@@ -91,7 +91,7 @@ public final class Gate {
         return result.ok()
                 ? Optional.empty()
                 : Optional.of(
-                        "The output of guests cannot be gated: nft says '"
+                        "Cannot set up the packet filter for VMs: nft reported '"
                                 + result.complaint()
                                 + "'.");
     }
@@ -116,7 +116,7 @@ public final class Gate {
                 taps.forEach(deadlines::remove);
                 taps.forEach(comparedOnly::remove);
                 throw new HypervisorException(
-                        "The output of the guest cannot be gated: " + result.complaint(), true);
+                        "Cannot set up the VM's packet filter: " + result.complaint(), true);
             }
         } finally {
             changing.unlock();
@@ -148,7 +148,7 @@ public final class Gate {
         try {
             taps.forEach(
                     tap -> deadlines.computeIfPresent(tap, (_, old) -> deadline.applyAsLong(old)));
-            open.remove(taps).ifPresent(problem -> log.debug("Closing the gate: {}", problem));
+            open.remove(taps).ifPresent(problem -> log.debug("Could not close the packet filter: {}", problem));
         } finally {
             changing.unlock();
         }
@@ -192,7 +192,7 @@ public final class Gate {
             var closing = ClosingAtExit.of(table, taps);
             taps.forEach(tap -> closings.put(tap, closing));
         } catch (IOException e) {
-            log.warn("If this process ends, {} stay open until their lease is over", taps, e);
+            log.warn("Packet filter for {} will stay open until the lease expires if this process exits", taps, e);
         }
     }
 
@@ -215,7 +215,7 @@ public final class Gate {
             if (problem.isEmpty()) {
                 return;
             }
-            log.warn("The gate of {} could not be closed: {}", taps, problem.get());
+            log.warn("Could not close the packet filter for {}: {}", taps, problem.get());
         }
     }
 
@@ -241,7 +241,7 @@ public final class Gate {
             var result = nft(chains(others, _ -> onlyCompared));
             if (!result.ok()) {
                 throw new HypervisorException(
-                        "What of the guest's output is let out cannot be changed, its IPv6 say: "
+                        "Cannot change which traffic (such as IPv6) the VM's packet filter allows: "
                                 + result.complaint(),
                         true);
             }
@@ -259,7 +259,7 @@ public final class Gate {
         permit(taps, deadline);
         if (!renew()) {
             throw new HypervisorException(
-                    "The gate of the guest's output could not be opened in time.", true);
+                    "Timed out opening the VM's packet filter.", true);
         }
     }
 
@@ -302,7 +302,7 @@ public final class Gate {
                 }
                 problem.ifPresent(this::rebuild);
             }
-            log.warn("Renewing the gate takes too long; it stays closed until the next grant");
+            log.warn("Packet filter renewal took too long; VM output is blocked until the next lease renewal");
             open.remove(deadlines.keySet());
             return false;
         } finally {
@@ -312,10 +312,10 @@ public final class Gate {
 
     /** Somebody flushed the rules, a firewall's restart for one: nothing guards. */
     private void rebuild(String problem) {
-        log.warn("The gate is gone or broken, building it anew: {}", problem);
+        log.warn("Packet filter is missing or broken; rebuilding it: {}", problem);
         var result = nft(chains(deadlines.keySet()));
         if (!result.ok()) {
-            log.error("The gate cannot be built: {}", result.complaint());
+            log.error("Could not rebuild the packet filter: {}", result.complaint());
         }
     }
 

@@ -39,23 +39,23 @@ public final class GuestCards {
     private static Optional<String> mend(String tap, String bridge) {
         if (!Taps.exists(tap)) {
             return Optional.of(
-                    "somebody deleted its network card %s on its server, so nobody hears it. Stop the VM and start it again"
+                    "its tap device %s was deleted on the server, so the VM is unreachable. Stop and start the VM"
                             .formatted(tap));
         }
         if (!Taps.isBridge(bridge)) {
             return Optional.of(
-                    "the bridge %s is gone from its server, so nobody hears it. Make the bridge again, and the VM is back in it"
+                    "bridge %s no longer exists on its server, so the VM is unreachable. Recreate the bridge and the VM reconnects automatically"
                             .formatted(bridge));
         }
         try {
             if (!Taps.isJoined(tap, bridge)) {
                 Taps.join(tap, bridge);
-                log.warn("{} was not as its bridge {} needs it; it is put back", tap, bridge);
+                log.warn("{} was detached from or misconfigured for bridge {} and has been reattached", tap, bridge);
             }
             return Optional.empty();
         } catch (IOException | HypervisorException e) {
             return Optional.of(
-                    "its network card does not get back into the bridge %s: %s"
+                    "its NIC cannot be reattached to bridge %s: %s"
                             .formatted(bridge, e.getMessage()));
         }
     }

@@ -51,7 +51,7 @@ public final class KernelIsolation implements Isolation {
                         return tried.ok()
                                 ? Optional.empty()
                                 : Optional.of(
-                                        "It cannot be cut off: nft says '%s'"
+                                        "The server cannot be isolated: nft reported '%s'"
                                                 .formatted(tried.complaint()));
                     } catch (HypervisorException e) {
                         return Optional.of(String.valueOf(e.getMessage()));
@@ -75,7 +75,7 @@ public final class KernelIsolation implements Isolation {
                 () -> {
                     var done = nft(commands.get());
                     if (!done.ok()) {
-                        throw new HypervisorException("nft says: " + done.complaint(), true);
+                        throw new HypervisorException("nft failed: " + done.complaint(), true);
                     }
                 },
                 Thread::startVirtualThread);
@@ -88,7 +88,7 @@ public final class KernelIsolation implements Isolation {
                 for (var address : InetAddress.getAllByName(other)) {
                     if (NetworkInterface.getByInetAddress(address) != null) {
                         throw new HypervisorException(
-                                "It cannot be cut off: %s is an address of its own, too"
+                                "The server cannot be isolated: it shares the address %s with another node"
                                         .formatted(other),
                                 false);
                     }
@@ -96,7 +96,7 @@ public final class KernelIsolation implements Isolation {
                 }
             } catch (UnknownHostException | SocketException e) {
                 throw new HypervisorException(
-                        "It cannot be cut off: the address of %s is not known there (%s)"
+                        "The server cannot be isolated: it cannot resolve %s (%s)"
                                 .formatted(other, e.getMessage()),
                         true);
             }

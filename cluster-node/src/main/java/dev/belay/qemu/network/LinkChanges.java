@@ -81,7 +81,7 @@ public final class LinkChanges implements AutoCloseable {
         put(message, SNOOPING, (byte) 0);
         end(message, data);
         end(message, info);
-        change(message, "make the bridge " + name);
+        change(message, "create bridge " + name);
         leaveWithoutAddress(name);
     }
 
@@ -115,7 +115,7 @@ public final class LinkChanges implements AutoCloseable {
         put(message, TUNNEL_PORT, new byte[] {(byte) (port >> 8), (byte) port});
         end(message, data);
         end(message, info);
-        change(message, "make the tunnel " + name);
+        change(message, "create tunnel " + name);
         leaveWithoutAddress(name);
     }
 
@@ -138,7 +138,7 @@ public final class LinkChanges implements AutoCloseable {
     public void join(String name, int bridge) throws IOException {
         var message = device(SET_LINK, 0, 0, name, true);
         put(message, MASTER, bridge);
-        change(message, "put " + name + " into a bridge");
+        change(message, "attach " + name + " to a bridge");
     }
 
     /** All multicast goes there: who listens beyond has told another bridge. */
@@ -150,18 +150,18 @@ public final class LinkChanges implements AutoCloseable {
         put(message, MULTICAST_ROUTER, ALWAYS);
         end(message, data);
         end(message, info);
-        change(message, "have " + name + " get all multicast");
+        change(message, "make " + name + " a multicast router port");
     }
 
     public void switchOn(String name) throws IOException {
-        change(device(SET_LINK, 0, 0, name, true), "switch on " + name);
+        change(device(SET_LINK, 0, 0, name, true), "bring up " + name);
     }
 
     /** What later processes, and people, read there. */
     public void describe(String name, String text) throws IOException {
         var message = device(SET_LINK, 0, 0, name, false);
         put(message, ALIAS, text);
-        change(message, "describe " + name);
+        change(message, "set the alias of " + name);
     }
 
     public void delete(Link link) throws IOException {
@@ -191,7 +191,7 @@ public final class LinkChanges implements AutoCloseable {
     private void change(ByteBuffer message, String what) throws IOException {
         int error = ask(message);
         if (error != 0) {
-            throw new IOException("the kernel refuses to %s, error %d".formatted(what, error));
+            throw new IOException("the kernel refused to %s, error %d".formatted(what, error));
         }
         made++;
     }

@@ -86,7 +86,7 @@ public final class LinkTable {
             var start = answer.position();
             var length = answer.getInt(start);
             if (length < Netlink.HEADER || length > answer.remaining()) {
-                throw new IOException("the kernel's answer makes no sense: " + length + " bytes");
+                throw new IOException("invalid netlink message length: " + length + " bytes");
             }
             var type = answer.getShort(start + 4);
             done |= type == DONE;

@@ -39,7 +39,7 @@ public final class LinkWatch implements AutoCloseable {
                 kernel.send(LinkTable.question());
                 listen(kernel);
             } catch (IOException e) {
-                log.debug("Asks for all network devices anew: {}", e.getMessage());
+                log.debug("Reloading the list of network interfaces: {}", e.getMessage());
             }
             if (System.nanoTime() - begun < QUIET.toNanos()) {
                 Waiting.millis(AFTER_FAILURE_MILLIS);

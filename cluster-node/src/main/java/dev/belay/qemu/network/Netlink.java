@@ -76,7 +76,7 @@ final class Netlink implements AutoCloseable {
                 var number = answer.getInt(start + 8);
                 if (length < HEADER) {
                     throw new IOException(
-                            "the kernel's answer makes no sense: " + length + " bytes");
+                            "invalid netlink message length: " + length + " bytes");
                 }
                 // What is older answers a change that was given up.
                 if (type == ERROR && number - first >= 0 && number - last <= 0) {

@@ -120,7 +120,7 @@ final class OpenSet {
             var error = open.outcome(first, last);
             return error == 0
                     ? Optional.empty()
-                    : Optional.of("the kernel refuses the change, error " + error);
+                    : Optional.of("the kernel rejected the change, error " + error);
         } catch (IOException e) {
             disconnect();
             return Optional.of(String.valueOf(e.getMessage()));

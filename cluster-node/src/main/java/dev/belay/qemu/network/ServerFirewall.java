@@ -38,7 +38,7 @@ public final class ServerFirewall {
                 ? OWN.dropping(bridges).stream()
                         .findFirst()
                         .map(table ->
-                                "its server's firewall drops what it and its clients send each other (table %s). What to do, says there: belay doctor"
+                                "its server's firewall drops traffic between the VM and its clients (table %s). For the fix, run belay doctor on that server"
                                         .formatted(table))
                 : Optional.empty();
     }

@@ -57,7 +57,7 @@ public final class Taps {
                                                 tap,
                                                 HexFormat.ofDelimiter(":").formatHex(address(tap))))
                         .collect(Collectors.joining()),
-                "The tap of a network card could not be made");
+                "Could not create the tap device for a NIC");
     }
 
     /**
@@ -72,7 +72,7 @@ public final class Taps {
         ip(
                 "link add name %1$s type bridge\nlink set dev %1$s addrgenmode none\n"
                         .formatted(name),
-                "The bridge " + name + " could not be made");
+                "Bridge " + name + " could not be created");
     }
 
     /**
@@ -92,10 +92,10 @@ public final class Taps {
                                     .putShort(MASTER)
                                     .putInt(index(bridge)));
             if (error != 0) {
-                throw new IOException("the kernel refuses it, error " + error);
+                throw new IOException("the kernel rejected the change, error " + error);
             }
         } catch (IOException e) {
-            throw failed("The tap " + tap + " could not join the bridge " + bridge, e.getMessage());
+            throw failed("Tap device " + tap + " could not be attached to bridge " + bridge, e.getMessage());
         }
     }
 
@@ -169,7 +169,7 @@ public final class Taps {
                     taps.stream()
                             .map("link set dev %s up\n"::formatted)
                             .collect(Collectors.joining()),
-                    "A tap could not be switched on");
+                    "Could not bring up a tap device");
         }
     }
 
@@ -179,12 +179,12 @@ public final class Taps {
             try {
                 var error = change(link(DELETE_LINK, index(tap), 0));
                 if (error != 0 && error != NO_SUCH_DEVICE) {
-                    throw new IOException("the kernel refuses it, error " + error);
+                    throw new IOException("the kernel rejected the change, error " + error);
                 }
             } catch (NoSuchFileException e) {
                 // It is gone already.
             } catch (IOException e) {
-                throw failed("The tap " + tap + " could not be removed", e.getMessage());
+                throw failed("Tap device " + tap + " could not be removed", e.getMessage());
             }
         }
     }
@@ -219,7 +219,7 @@ public final class Taps {
                 what
                         + ": "
                         + why
-                        + ". The node must run as root (or with CAP_NET_ADMIN) on a kernel with tun.",
+                        + ". The node must run as root (or with CAP_NET_ADMIN) on a kernel with tun support.",
                 true);
     }
 }

@@ -1,7 +1,4 @@
-/**
- * The guests' way out: taps, bridges, and the kernel's gate, which lets out only what a lease
- * covers.
- */
+/** Guest networking: tap devices, bridges and the kernel packet filter (gate), which passes guest output only while the lease is valid. */
 @NullMarked
 package dev.belay.qemu.network;
 

@@ -82,7 +82,7 @@ final class ColoCards {
         return IntStream.range(0, nics)
                 .mapToObj(PairCommand::outerChardevs)
                 .flatMap(List::stream)
-                .map(id -> chardevs.getOrDefault(id, id + " is gone"))
+                .map(id -> chardevs.getOrDefault(id, id + " is missing"))
                 .filter(where -> !where.contains("<->"))
                 .toList();
     }

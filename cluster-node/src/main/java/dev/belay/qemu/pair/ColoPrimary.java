@@ -70,7 +70,7 @@ public final class ColoPrimary {
                     }
                 },
                 openOutput);
-        laps.lap("let the other server's disks go");
+        laps.lap("detached the other server's disks");
         for (var nic = 0; nic < nics; nic++) {
             qmp.removeObjects(PairCommand.primaryObjects(nic));
         }
@@ -82,7 +82,7 @@ public final class ColoPrimary {
         }
         removeSockets();
         awaitRunning();
-        laps.lap("ran the guest alone");
+        laps.lap("resumed the guest standalone");
         for (var k = 0; k < disks; k++) {
             qmp.deleteNodes(PairCommand.primaryNodes(k, secondary));
             // Of a copy that broke off; the next one compares anew.
@@ -194,7 +194,7 @@ public final class ColoPrimary {
                         });
         if (!runs) {
             throw new HypervisorException(
-                    "the guest does not run again, QEMU says '" + qmp.status() + "'", true);
+                    "the guest did not resume; QEMU reports '" + qmp.status() + "'", true);
         }
     }
 

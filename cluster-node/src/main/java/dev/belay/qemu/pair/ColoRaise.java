@@ -79,7 +79,7 @@ public final class ColoRaise {
         copyMemory();
         laps.lap("copied the memory");
         join();
-        laps.lap("paused the guest and joined the two");
+        laps.lap("paused the guest and established lockstep");
         return laps.all();
     }
 
@@ -94,7 +94,7 @@ public final class ColoRaise {
                         });
         if (!connected) {
             throw new HypervisorException(
-                    "the network cards' filters do not reach the other server: "
+                    "the NIC filters cannot connect to the other server: "
                             + cards.unconnected(),
                     true);
         }
@@ -158,9 +158,9 @@ public final class ColoRaise {
                                 });
         if (!joined) {
             throw new HypervisorException(
-                    "the two did not come into step within "
+                    "lockstep was not established within "
                             + settings.pairs().join().toMillis()
-                            + " ms; QEMU says '"
+                            + " ms; QEMU reports '"
                             + qmp.migration()
                             + "' and '"
                             + qmp.status()

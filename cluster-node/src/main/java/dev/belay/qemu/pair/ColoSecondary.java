@@ -54,7 +54,7 @@ public final class ColoSecondary {
         var digits = address.substring(address.lastIndexOf(':') + 1);
         if (!digits.matches("\\d{1,5}")) {
             throw new HypervisorException(
-                    "Expected QEMU to tell the port of a card's filter, but it says '"
+                    "Cannot parse the NIC filter's port from QEMU's reply '"
                             + chardev
                             + "'.",
                     true);
@@ -82,7 +82,7 @@ public final class ColoSecondary {
             } catch (QmpException e) {
                 if (attempt == PORT_ATTEMPTS || e.kind() != QmpException.Kind.REFUSED) {
                     throw new HypervisorException(
-                            "The second of "
+                            "The secondary of "
                                     + replica.right().vm()
                                     + " cannot listen on "
                                     + host
@@ -109,7 +109,7 @@ public final class ColoSecondary {
             return socket.getLocalPort();
         } catch (IOException e) {
             throw new HypervisorException(
-                    "No port can be had on " + host + ": " + e.getMessage(), true);
+                    "Cannot allocate a port on " + host + ": " + e.getMessage(), true);
         }
     }
 }

@@ -78,7 +78,7 @@ final class DiskComparison {
             long question = UUID.randomUUID().getMostSignificantBits() | 1;
             for (var k : disks) {
                 if (!ask(at, k, question) || !isAsLarge(at, k)) {
-                    log.debug("{} has nothing to compare with", manifest.right());
+                    log.debug("{} has no existing disk copy to compare with", manifest.right());
                     return false;
                 }
             }
@@ -87,7 +87,7 @@ final class DiskComparison {
         } catch (IOException | RuntimeException e) {
             checkAborted.run();
             log.warn(
-                    "{} copies its disks whole, as they could not be compared",
+                    "{}: disk comparison failed; falling back to a full sync",
                     manifest.right(),
                     e);
             return false;
@@ -241,7 +241,7 @@ final class DiskComparison {
             // QEMU tells its own log alone what becomes of such a write.
             if (qmp.noted(scratch, bitmap) < bytes) {
                 throw new HypervisorException(
-                        "QEMU noted %d bytes of %d".formatted(qmp.noted(scratch, bitmap), bytes),
+                        "QEMU marked only %d of %d bytes as dirty".formatted(qmp.noted(scratch, bitmap), bytes),
                         true);
             }
             qmp.mergeBitmap(scratch, leg(k), bitmap);

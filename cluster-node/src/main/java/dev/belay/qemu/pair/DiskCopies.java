@@ -114,7 +114,7 @@ final class DiskCopies {
             var there = qmp.size(name.apply(k));
             if (here != there) {
                 throw new HypervisorException(
-                        "the disk '%s' has %d MiB here and %d on the other server. If it was enlarged by hand, say so in its VM's specification (sizeMiB) with 'belay vm change'; otherwise its image is not the same on both"
+                        "disk '%s' is %d MiB on this server but %d MiB on the other. If it was resized manually, update sizeMiB with 'belay vm change'; otherwise its image differs between the servers"
                                 .formatted(
                                         manifest.spec().disks().get(k).name(),
                                         here / QemuImg.MIB,
@@ -262,7 +262,7 @@ final class DiskCopies {
         }
         for (var k : refilled) {
             if (!new KeptBlocks(qmp, PairCommand.kept(k, secondary)).areWhole()) {
-                throw brokeOff(k, "the other server did not take a block that had to be kept");
+                throw brokeOff(k, "the other server failed to store a block that had to be preserved");
             }
             qmp.run("job-finalize", refill(k));
         }
@@ -274,7 +274,7 @@ final class DiskCopies {
                             return refilled.stream().allMatch(k -> isRefilled(jobs, k));
                         });
         if (!ended) {
-            throw brokeOff(refilled.getFirst(), "it does not end");
+            throw brokeOff(refilled.getFirst(), "timed out waiting for the job to finish");
         }
         refilling = List.of();
         for (var k : refilled) {
@@ -311,17 +311,17 @@ final class DiskCopies {
     /** Empty when there was none so far. */
     private static String error(@Nullable JsonNode job) {
         if (job == null) {
-            return "it is gone";
+            return "the block job no longer exists";
         }
         return switch (job.path("io-status").asText()) {
-            case "failed" -> "a disk can no longer be read here or written there";
-            case "nospace" -> "the other server has no room for it";
+            case "failed" -> "read error on this server or write error on the other";
+            case "nospace" -> "the other server is out of disk space";
             default -> job.path("error").asText("");
         };
     }
 
     private static HypervisorException brokeOff(int k, String why) {
-        return new HypervisorException("the copy of disk " + k + " broke off: " + why, true);
+        return new HypervisorException("the sync of disk " + k + " failed: " + why, true);
     }
 
     private static boolean isConcluded(JsonNode job) {
@@ -356,7 +356,7 @@ final class DiskCopies {
             var error = error(job(jobs.get(), k));
             if (!over || !error.isEmpty()) {
                 throw new HypervisorException(
-                        "the copy of disk " + k + " does not end as it should: " + error, true);
+                        "the sync of disk " + k + " did not finish cleanly: " + error, true);
             }
         }
         qmp.all(each("job-dismiss", "id"));

@@ -63,7 +63,7 @@ final class EmulatedWrites {
                     WINDOWS.get(number(monitor(write('w', SELECT, HOST_BRIDGE), read('w', DATA))));
             if (window == null) {
                 log.warn(
-                        "This machine type has a chipset that is not known here; under emulation its second copy may differ from it");
+                        "Unknown chipset for this machine type; under emulation, the secondary may diverge from the primary");
                 return;
             }
             var port = DATA + (window & 3);
@@ -110,7 +110,7 @@ final class EmulatedWrites {
                         .toList();
         for (int i = 0; i < lines.length; i++) {
             if (lines[i].startsWith("o") && !said.get(i).isBlank()) {
-                log.warn("QEMU refuses '{}': {}", lines[i], said.get(i));
+                log.warn("QEMU rejected '{}': {}", lines[i], said.get(i));
             }
         }
         return said.getLast();

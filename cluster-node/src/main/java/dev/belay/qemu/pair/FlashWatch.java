@@ -35,7 +35,7 @@ final class FlashWatch {
     void refuseIfWritten() {
         if (node.filter(flash -> qmp.noted(flash, BITMAP) > 0).isPresent()) {
             throw new HypervisorException(
-                    "its UEFI wrote a variable while the memory was copied, as it does when the guest boots",
+                    "the firmware wrote a UEFI variable during the memory copy, which is normal while the guest is booting",
                     true);
         }
     }

@@ -83,7 +83,7 @@ final class Governor {
         }
         if (!next.equals(now)) {
             log.info(
-                    "{} passes a checkpoint every {} ms from now on, {} ms until now: they paused it for {} ms lately, {} of {} were asked for, and its budget is {} ms",
+                    "{}: checkpoint interval is now {} ms (was {} ms); recent pause {} ms, {} of {} checkpoints on demand, pause budget {} ms",
                     replica.right(),
                     next.toMillis(),
                     now.toMillis(),
@@ -118,13 +118,13 @@ final class Governor {
         if (!Waiting.until(CHECKPOINT_LIMIT, () -> checkpoints.count() > before)) {
             throw new HypervisorException(
                     replica.right()
-                            + " and its second one have not passed a checkpoint within "
+                            + " and its secondary did not complete a checkpoint within "
                             + CHECKPOINT_LIMIT.toMillis()
                             + " ms.",
                     false);
         }
         log.info(
-                "{} passed a checkpoint, as asked, within {} ms",
+                "{} completed the requested checkpoint in {} ms",
                 replica.right(),
                 (System.nanoTime() - begun) / 1_000_000);
     }

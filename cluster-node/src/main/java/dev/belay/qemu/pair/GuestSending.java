@@ -52,11 +52,11 @@ public final class GuestSending {
             runOn();
             throw new HypervisorException(
                     half.replica().right()
-                            + " could not follow its disks to "
+                            + " could not be migrated to its mirror "
                             + half.state().partner()
                             + ": "
                             + e.getMessage()
-                            + ". It runs on as before, and Belay tries again.",
+                            + ". The VM keeps running, and Belay will retry.",
                     true);
         }
     }
@@ -77,7 +77,7 @@ public final class GuestSending {
     static void resume(PairHalf half) {
         if (isSent(half.qmp())) {
             throw new HypervisorException(
-                    half.replica().right() + " was sent to " + half.state().partner() + ".", true);
+                    half.replica().right() + " has already been migrated to " + half.state().partner() + ".", true);
         }
         if (!half.qmp().status().equals("running")) {
             half.qmp().tried("cont", QmpClient.arguments(), PairQmp.LIMIT);

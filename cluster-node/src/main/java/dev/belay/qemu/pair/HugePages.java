@@ -101,7 +101,7 @@ final class HugePages {
             }
             collapse(pid, proc.resolve("mem"), left, isOver);
         } catch (IOException e) {
-            log.debug("The memory of process {} stays in small pages", pid, e);
+            log.debug("Could not convert the memory of process {} to huge pages", pid, e);
         }
     }
 
@@ -124,14 +124,14 @@ final class HugePages {
                     }
                     left = failed;
                 }
-                log.debug("all but {} steps of process {} are in huge pages", left.size(), pid);
+                log.debug("All but {} memory ranges of process {} use huge pages", left.size(), pid);
             } finally {
                 var _ = (int) CLOSE.invokeExact((int) process);
             }
         } catch (IOException | RuntimeException | Error e) {
             throw e;
         } catch (Throwable e) {
-            throw new AssertionError("these calls take numbers", e);
+            throw new AssertionError("Unexpected exception from a native call", e);
         }
     }
 

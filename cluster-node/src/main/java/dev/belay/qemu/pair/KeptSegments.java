@@ -50,7 +50,7 @@ final class KeptSegments {
             return Optional.of(KernelSocket.open(AF_PACKET, 0));
         } catch (IOException e) {
             log.warn(
-                    "Clients of a VM in lockstep will wait 200 ms now and then. The node must run as root (or with CAP_NET_RAW)",
+                    "Clients of lockstep VMs will see occasional 200 ms delays. Run the node as root (or with CAP_NET_RAW)",
                     e);
             return Optional.empty();
         }
@@ -63,7 +63,7 @@ final class KeptSegments {
                 try {
                     socket.send(ByteBuffer.wrap(FOR_NOBODY), DONT_WAIT, address(tap));
                 } catch (IOException e) {
-                    log.debug("{} was told nothing", tap, e);
+                    log.debug("Could not send the wake-up frame to {}", tap, e);
                 }
             }
         });

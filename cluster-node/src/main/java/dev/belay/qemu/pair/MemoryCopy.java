@@ -109,7 +109,7 @@ final class MemoryCopy {
     private static void failWhenOver(String status, JsonNode now) {
         if (FAILED.contains(status)) {
             throw new HypervisorException(
-                    "the copy of the memory ended as '"
+                    "the memory copy ended with status '"
                             + status
                             + "': "
                             + now.path("error-desc").asText("no reason given"),

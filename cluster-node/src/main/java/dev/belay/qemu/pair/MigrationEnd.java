@@ -30,7 +30,7 @@ final class MigrationEnd {
                         });
         if (!settled) {
             throw new HypervisorException(
-                    "QEMU does not end its migration, it stays '" + qmp.migration() + "'", true);
+                    "QEMU's migration is stuck in state '" + qmp.migration() + "'", true);
         }
         return qmp.migration();
     }

@@ -85,14 +85,14 @@ public final class MigrationSource {
         copies.finish();
         if (!memory.finish("completed", settings.pairs().join(), checkAborted)) {
             throw new HypervisorException(
-                    "the other server did not get all of it within "
+                    "the transfer to the other server did not finish within "
                             + settings.pairs().join().toMillis()
-                            + " ms; QEMU says '"
+                            + " ms; QEMU reports '"
                             + qmp.migration()
                             + "'",
                     true);
         }
-        laps.lap("paused the guest and sent the rest");
+        laps.lap("paused the guest and sent the remaining state");
         return laps.all();
     }
 

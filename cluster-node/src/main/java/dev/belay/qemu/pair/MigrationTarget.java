@@ -53,7 +53,7 @@ public final class MigrationTarget {
         if (!hasArrived()) {
             throw new HypervisorException(
                     replica.right()
-                            + " cannot go on: it did not get all of its guest; QEMU says '"
+                            + " cannot resume because the migration is incomplete; QEMU reports '"
                             + qmp.migration()
                             + "' and '"
                             + qmp.status()
@@ -61,12 +61,12 @@ public final class MigrationTarget {
                     true);
         }
         openShared();
-        laps.lap("opened the disks that the other server had");
+        laps.lap("opened the shared disks");
         new DiskFiles(settings).inUse(replica.right());
         replica.joinBridges();
         openOutput.take();
         qmp.run("cont");
-        laps.lap("opened the output and ran the guest");
+        laps.lap("unblocked network output and resumed the guest");
         Takeover.announce(qmp, replica.manifest().spec().nics().size());
         qmp.capabilities(false, "return-path");
         return laps.all();

@@ -78,9 +78,9 @@ public final class MirrorRaise {
         var status = qmp.status();
         if (!status.equals("running")) {
             throw new HypervisorException(
-                    "the guest does not run, QEMU says '" + status + "'", true);
+                    "the guest is not running; QEMU reports '" + status + "'", true);
         }
-        laps.lap("wrote to both");
+        laps.lap("started synchronous replication");
         return laps.all();
     }
 }

@@ -61,11 +61,11 @@ final class MirrorWatch {
                     silentFrom = System.nanoTime();
                 }
                 if (Refusal.is(e)) {
-                    why = Optional.of("connections to its storage daemon are refused");
+                    why = Optional.of("its storage daemon is refusing connections");
                 } else if (unanswered >= tries && quorumHeardSince.test(silentFrom)) {
                     why =
                             Optional.of(
-                                    "its storage daemon has not answered for %d ms (%s)"
+                                    "its storage daemon has not responded for %d ms (%s)"
                                             .formatted(
                                                     unanswered * (long) patienceMillis,
                                                     e.getMessage()));
@@ -87,7 +87,7 @@ final class MirrorWatch {
             socket.connect(new InetSocketAddress(at.host(), at.disks()), patienceMillis);
             socket.setSoTimeout(patienceMillis);
             if (socket.getInputStream().read() < 0) {
-                throw new IOException("it closes connections");
+                throw new IOException("connection closed");
             }
         }
     }

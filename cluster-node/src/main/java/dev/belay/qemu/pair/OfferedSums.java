@@ -56,7 +56,7 @@ public final class OfferedSums {
                 show(server, k, replica.files().sums(k));
             }
         } catch (IOException | RuntimeException e) {
-            log.warn("{} will be filled as if nothing were there", replica.right(), e);
+            log.warn("{} cannot provide disk checksums and will get a full sync", replica.right(), e);
             close(offered);
             return;
         }
@@ -99,7 +99,7 @@ public final class OfferedSums {
                 }
             }
         } catch (IOException e) {
-            log.info("What is in {} is not told any more", offered.getFirst().leg, e);
+            log.info("Stopped providing checksums for {}", offered.getFirst().leg, e);
         } finally {
             close(offered);
         }
@@ -115,7 +115,7 @@ public final class OfferedSums {
                         question,
                         (done, total) -> {
                             if (!Files.exists(one.path)) {
-                                throw new IOException("nobody needs it any more");
+                                throw new IOException("the checksums are no longer needed");
                             }
                             one.file.reading(size, done, total);
                         }));
@@ -126,7 +126,7 @@ public final class OfferedSums {
             try {
                 one.file.close();
             } catch (IOException e) {
-                log.debug("{} stays open", one.path, e);
+                log.debug("Could not close {}", one.path, e);
             }
         }
     }
@@ -141,7 +141,7 @@ public final class OfferedSums {
                     file.truncate(0);
                     Files.deleteIfExists(path);
                 } catch (IOException e) {
-                    log.debug("{} stays", path, e);
+                    log.debug("Could not remove {}", path, e);
                 }
             }
         }

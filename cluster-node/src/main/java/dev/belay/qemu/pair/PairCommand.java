@@ -401,11 +401,11 @@ public final class PairCommand {
         for (DiskSpec disk : spec.disks()) {
             if (disk.kind() != DiskKind.MIRRORED) {
                 problems.add(
-                        "The disk '"
+                        "Disk '"
                                 + disk.name()
                                 + "' is "
                                 + disk.kind()
-                                + "; at level SYSTEM each server needs its own copy of every disk. Make it MIRRORED, or choose the level RESTART.");
+                                + ", but level SYSTEM requires a copy of every disk on each server. Make the disk MIRRORED or use level RESTART.");
             }
         }
     }

@@ -56,7 +56,7 @@ public final class PairEvents implements Replica.PairListener {
         switch (name) {
             case "COLO_EXIT" -> {
                 if (data.path("reason").asText().equals("error")) {
-                    loss.lost("their exchange of checkpoints broke off");
+                    loss.lost("the checkpoint stream was interrupted");
                 }
             }
             case "QUORUM_REPORT_BAD" -> childBad(data);
@@ -81,7 +81,7 @@ public final class PairEvents implements Replica.PairListener {
         if (node.startsWith("own")) {
             if (isRead) {
                 log.warn(
-                        "{} cannot read a part of its disk ({} sectors from {})",
+                        "{}: disk read error ({} sectors starting at {})",
                         half.replica().right(),
                         data.path("sectors-count"),
                         data.path("sector-num"));
@@ -94,7 +94,7 @@ public final class PairEvents implements Replica.PairListener {
                 return;
             }
             var why = data.path("error").asText("no reason given");
-            loss.lost("a write did not reach its disk (" + why + ")");
+            loss.lost("a write to its disk failed (" + why + ")");
         }
     }
 
@@ -122,7 +122,7 @@ public final class PairEvents implements Replica.PairListener {
             return false;
         }
         if (isBorrowing()) {
-            loss.lost("a write did not reach its disks");
+            loss.lost("a write to its disks failed");
             return true;
         }
         boolean writesToBoth = joining || state.isJoined();
@@ -132,7 +132,7 @@ public final class PairEvents implements Replica.PairListener {
         if (ownDiskBad || !writesToBoth) {
             return false;
         }
-        loss.lost("a write did not reach both disks");
+        loss.lost("a write did not reach both disk copies");
         return true;
     }
 

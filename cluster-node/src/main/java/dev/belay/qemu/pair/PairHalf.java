@@ -188,7 +188,7 @@ public final class PairHalf {
 
     void to(PairState.Stage stage) throws IOException {
         become(state.to(stage));
-        log.info("{} is {} with {}", replica.right(), stage, state.partner());
+        log.info("{} entered stage {} with {}", replica.right(), stage, state.partner());
     }
 
     /** Changes the state, on the disk first. */
@@ -224,7 +224,7 @@ public final class PairHalf {
     public void checkAsked() {
         if (System.nanoTime() - askedAt > ASKED_WITHIN.toNanos()) {
             throw new HypervisorException(
-                    "the node that decides about it has not been heard for "
+                    "no contact with the VM's coordinator for "
                             + ASKED_WITHIN.toSeconds()
                             + " s",
                     false);
@@ -257,7 +257,7 @@ public final class PairHalf {
     /** Fails when it does not within the limit. Blocks. */
     public void passCheckpoint() {
         if (state.stage() != PairState.Stage.LEADING || loss.isLeaving()) {
-            throw new HypervisorException(replica.right() + " does not lead in lockstep.", false);
+            throw new HypervisorException(replica.right() + " is not a lockstep primary.", false);
         }
         governor.passCheckpoint();
     }
@@ -273,7 +273,7 @@ public final class PairHalf {
             GuestSending.resume(this);
         } else {
             throw new HypervisorException(
-                    replica.right() + " has no mirror whose disks it could use.", false);
+                    replica.right() + " has no mirror to switch to.", false);
         }
     }
 
@@ -297,7 +297,7 @@ public final class PairHalf {
         loss.hold(() -> {
             if (isMirrored() && !loss.isLeaving()) {
                 tell.accept(
-                        new ReplicaEvent.DiskSilent(replica.right(), "its disk does not answer"));
+                        new ReplicaEvent.DiskSilent(replica.right(), "its disk is not responding"));
             }
         });
     }
@@ -321,7 +321,7 @@ public final class PairHalf {
         if (diskStandsStill && !was && !loss.isLeaving() && replica.isRunning()) {
             tell.accept(
                     new ReplicaEvent.Hung(
-                            replica.right(), "its server's disk has not answered for seconds"));
+                            replica.right(), "its server's disk has not responded for several seconds"));
         }
     }
 

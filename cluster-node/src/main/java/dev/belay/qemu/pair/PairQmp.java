@@ -60,7 +60,7 @@ public final class PairQmp {
         var now = client.get();
         if (now == null) {
             throw QmpException.of(
-                    QmpException.Kind.NOT_SENT, "connect", "QEMU of " + right + " does not answer");
+                    QmpException.Kind.NOT_SENT, "connect", "QEMU for " + right + " is not responding");
         }
         return now;
     }
@@ -178,7 +178,7 @@ public final class PairQmp {
                         QmpException.of(
                                 QmpException.Kind.NOT_SENT,
                                 "query-named-block-nodes",
-                                "there is no node " + node));
+                                "no such block node: " + node));
     }
 
     private Optional<JsonNode> node(String name) {

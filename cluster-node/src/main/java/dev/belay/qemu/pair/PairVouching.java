@@ -105,9 +105,9 @@ public final class PairVouching {
             gate.stayOpenAtExit(half.replica().taps());
             var isHeld = half.replica().leashes().extendNow(kept.keptUntil());
             log.info(
-                    "{} is {} while this process starts anew",
+                    "{} is {} during the node restart",
                     half.replica().right(),
-                    isHeld ? "kept" : "not kept by its leash");
+                    isHeld ? "kept running" : "not kept running by its watchdog");
         });
     }
 }

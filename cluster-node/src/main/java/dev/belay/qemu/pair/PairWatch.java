@@ -120,7 +120,7 @@ final class PairWatch {
                     } catch (RuntimeException e) {
                         // What the pair goes through is noticed elsewhere; here the next look
                         // comes.
-                        log.debug("{} could not be measured", half.replica().right(), e);
+                        log.debug("{}: could not measure checkpoints", half.replica().right(), e);
                     } finally {
                         governing.set(false);
                     }
@@ -146,8 +146,8 @@ final class PairWatch {
             return;
         }
         hangs = true;
-        var reason = "QEMU has not answered for at least " + settings.hung().toMillis() + " ms";
-        log.warn("{} hangs: {}", half.replica().right(), reason);
+        var reason = "QEMU has not responded for at least " + settings.hung().toMillis() + " ms";
+        log.warn("{} is hung: {}", half.replica().right(), reason);
         tell.accept(new ReplicaEvent.Hung(half.replica().right(), reason));
     }
 
@@ -159,7 +159,7 @@ final class PairWatch {
         client.execute("query-xen-replication-status", QmpClient.arguments(), PairQmp.LIMIT)
                 .whenComplete((reply, _) -> {
                     if (reply != null && reply.path("error").asBoolean() && seenInLockstep) {
-                        half.loss().lost("a write did not reach its disk");
+                        half.loss().lost("a write to its disk failed");
                     }
                     lookingAtWrites.set(false);
                 });
@@ -181,7 +181,7 @@ final class PairWatch {
                     try {
                         seen(waits, reply);
                     } catch (IOException | RuntimeException e) {
-                        log.warn("{} could not be looked after", half.replica().right(), e);
+                        log.warn("{}: replication status check failed", half.replica().right(), e);
                     } finally {
                         looking.set(false);
                     }
@@ -256,7 +256,7 @@ final class PairWatch {
                                     instance.path("node-name").asText(),
                                     half.state().partner().epoch()));
         } catch (RuntimeException e) {
-            log.warn("{} cannot be cut off from its mirror", half.replica().right(), e);
+            log.warn("{} could not be disconnected from its mirror", half.replica().right(), e);
         }
     }
 }

@@ -104,7 +104,7 @@ public final class PartnerLoss {
      */
     synchronized boolean isLostOrBreaksOff() {
         if (!half.state().isJoined() && lostEarly == null) {
-            lostEarly = "its own disk failed";
+            lostEarly = "its local disk failed";
         }
         return lost || lostEarly != null;
     }
@@ -128,7 +128,7 @@ public final class PartnerLoss {
      */
     void recall() {
         if (half.state().stage() == PairState.Stage.LEADING && Files.exists(missed())) {
-            lost("an earlier process of its node had missed it");
+            lost("contact was lost before the node restarted");
         }
     }
 
@@ -140,7 +140,7 @@ public final class PartnerLoss {
         try {
             Files.write(missed(), new byte[0]);
         } catch (IOException e) {
-            log.warn("A later process will not know that {} is mute", half.replica().right(), e);
+            log.warn("{}: could not record that its output is blocked, so a node restart will lose this state", half.replica().right(), e);
         }
     }
 
@@ -154,7 +154,7 @@ public final class PartnerLoss {
      */
     public void wakes() {
         if (half.state().isLockstep()) {
-            lost("its own server's lease was over for a while, and it stood");
+            lost("the VM was paused because the local server's lease had expired");
         }
     }
 
@@ -165,7 +165,7 @@ public final class PartnerLoss {
         synchronized (this) {
             state = half.state();
             if (!state.isJoined()) {
-                lostEarly = "they lost each other: " + reason;
+                lostEarly = "the servers lost contact: " + reason;
             }
             if (leaving || lost || !state.isJoined()) {
                 return;
@@ -187,7 +187,7 @@ public final class PartnerLoss {
             tell.accept(news);
         }
         beginTakeover();
-        log.warn("{} has lost {}: {}", replica.right(), state.partner(), reason);
+        log.warn("{} lost contact with {}: {}", replica.right(), state.partner(), reason);
     }
 
     /**
@@ -222,7 +222,7 @@ public final class PartnerLoss {
             half.takeover().prepare();
         } catch (IOException | RuntimeException e) {
             log.info(
-                    "{} could not take over yet; it tries again if it is picked",
+                    "{} could not prepare its takeover; will retry if selected",
                     half.replica().right(),
                     e);
         }

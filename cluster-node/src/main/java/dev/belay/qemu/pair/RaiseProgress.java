@@ -66,7 +66,7 @@ final class RaiseProgress {
             since = System.nanoTime();
         } else if (System.nanoTime() - since > stall.toNanos()) {
             throw new HypervisorException(
-                    "nothing was copied for " + stall.toSeconds() + " s", true);
+                    "the copy made no progress for " + stall.toSeconds() + " s", true);
         }
     }
 }

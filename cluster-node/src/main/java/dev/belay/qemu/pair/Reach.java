@@ -19,7 +19,7 @@ final class Reach {
             socket.connect(new InetSocketAddress(at.host(), at.disks()), (int) LIMIT.toMillis());
         } catch (IOException e) {
             throw new HypervisorException(
-                    "the other server cannot be reached at "
+                    "the other server is unreachable at "
                             + at.host()
                             + ":"
                             + at.disks()

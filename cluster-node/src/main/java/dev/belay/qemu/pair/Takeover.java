@@ -104,7 +104,7 @@ public final class Takeover {
         } finally {
             work.unlock();
         }
-        log.info("{} has taken over and waits to be picked: {}", replica.right(), laps.all());
+        log.info("{} has prepared its takeover and is waiting to be selected: {}", replica.right(), laps.all());
     }
 
     /**
@@ -121,7 +121,7 @@ public final class Takeover {
             throw ended();
         }
         if (held != null) {
-            laps.lap("had taken over while that was decided");
+            laps.lap("prepared the takeover while the decision was pending");
             return held;
         }
         GuestWeight.hurry(replica);
@@ -130,14 +130,14 @@ public final class Takeover {
         var above = new WrittenBack(patient, !isBegun && saidColo.getAsBoolean());
         isBegun = true;
         Waiting.both(() -> lockOut(patient), above::mark);
-        laps.lap("locked the other server out");
+        laps.lap("locked out the other server");
         above.hold(takeOver(patient, above.isInLockstep));
         laps.lap("took over");
         // Looked at once more: QEMU promises nowhere that it had started the guest by then.
         above.hold(patient.status());
         // Not before its guest is held: that, and its closed output, keep it from being heard.
         Waiting.both(above::await, replica::joinBridges);
-        laps.lap("wrote the newest bytes to the disks");
+        laps.lap("committed the latest writes to disk");
         held = above;
         return above;
     }
@@ -162,8 +162,8 @@ public final class Takeover {
         openOutput.take();
         above.release();
         // The benchmark reads it: on the way to the arbiter's report this would seem later.
-        log.info("{} is heard from here on", replica.right());
-        laps.lap("opened the output and ran the guest");
+        log.info("{} is now serving clients", replica.right());
+        laps.lap("unblocked network output and resumed the guest");
         announce(qmp.within(TAKEOVER_LIMIT), nics);
         // Nobody waits for it any more, and what follows may take long.
         GuestWeight.usual(replica);
@@ -183,7 +183,7 @@ public final class Takeover {
             if (!work.tryLock(END_LIMIT.toSeconds(), TimeUnit.SECONDS)) {
                 throw new HypervisorException(
                         replica.right()
-                                + " ended while it took over, but what it wrote to its disk's folder does not get there. Nothing of it was cleared away; mend that disk, or reboot the server.",
+                                + " exited during takeover, and writes to its disk directory are stuck. Nothing was cleaned up. Fix the storage or reboot the server.",
                         false);
             }
         } catch (InterruptedException e) {
@@ -197,7 +197,7 @@ public final class Takeover {
     private HypervisorException ended() {
         return new HypervisorException(
                 replica.right()
-                        + " ended while it took over. Its newest bytes are kept, and are written to its disks when it starts here again.",
+                        + " exited during takeover. Its latest writes are preserved and will be committed to its disks the next time it starts on this server.",
                 true);
     }
 
@@ -226,9 +226,9 @@ public final class Takeover {
             if (System.nanoTime() > end || !Waiting.millis(Waiting.POLL_MILLIS)) {
                 throw new HypervisorException(
                         replica.right()
-                                + " took over but its guest does not run: QEMU says '"
+                                + " took over, but its guest is not running: QEMU reports '"
                                 + status
-                                + "'. It is tried again.",
+                                + "'. Belay will retry.",
                         true);
             }
             status = look(qmp, LOOK);
@@ -343,7 +343,7 @@ public final class Takeover {
                 if (System.nanoTime() - told > TOLD.toNanos()) {
                     told = System.nanoTime();
                     log.warn(
-                            "{} waits until its newest bytes are written to the disks {}; are they slow?",
+                            "{} is still committing its latest writes to disks {}; the storage may be slow",
                             replica.right(),
                             marked);
                 }
@@ -364,7 +364,7 @@ public final class Takeover {
                 if (told == 0 || System.nanoTime() - told > TOLD.toNanos()) {
                     told = System.nanoTime();
                     log.error(
-                            "{} runs, but its newest bytes could not be written to the disks {}: are they full, or failing? They are kept beside them. Mend that, then stop and start the VM; it has no second copy until then",
+                            "{} is running, but its latest writes could not be committed to disks {} and remain in overlay files. The storage may be full or failing. Fix it, then stop and start the VM, which has no secondary until then",
                             replica.right(),
                             marked);
                 }

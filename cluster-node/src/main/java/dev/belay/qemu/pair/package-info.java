@@ -1,4 +1,4 @@
-/** One VM on two servers: copying its disks and memory there, lockstep, taking over, migrating. */
+/** VMs that span two servers: disk and memory sync, lockstep, takeover and live migration. */
 @NullMarked
 package dev.belay.qemu.pair;
 

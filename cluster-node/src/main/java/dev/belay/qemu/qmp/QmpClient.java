@@ -89,7 +89,7 @@ public final class QmpClient implements AutoCloseable {
                             QmpException.of(
                                     QmpException.Kind.NOT_SENT,
                                     "connect",
-                                    "nobody answers at " + socket + " (" + e.getMessage() + ")"));
+                                    "cannot connect to " + socket + " (" + e.getMessage() + ")"));
                     return;
                 }
             }
@@ -112,7 +112,7 @@ public final class QmpClient implements AutoCloseable {
                         : QmpException.of(
                                 QmpException.Kind.TIMED_OUT,
                                 "connect",
-                                name + " accepts connections but does not greet; it hangs"));
+                                name + " is hung: it accepts connections but sends no greeting"));
     }
 
     private static SocketChannel open(Path socket) throws IOException {
@@ -209,7 +209,7 @@ public final class QmpClient implements AutoCloseable {
                 channel.write(bytes);
             }
         } catch (IOException e) {
-            finish("writing failed: " + e.getMessage());
+            finish("write failed: " + e.getMessage());
         } finally {
             writing.unlock();
         }
@@ -220,7 +220,7 @@ public final class QmpClient implements AutoCloseable {
             var lines = new QmpLines(channel);
             var line = lines.next();
             if (line == null) {
-                finish("closed before it greeted");
+                finish("closed before the greeting");
                 return;
             }
             greeted(parse(line));
@@ -229,9 +229,9 @@ public final class QmpClient implements AutoCloseable {
             }
             finish("end of file");
         } catch (IOException e) {
-            finish("reading failed: " + e);
+            finish("read failed: " + e);
         } catch (RuntimeException e) {
-            log.warn("QMP reader of {} failed", name, e);
+            log.warn("QMP reader for {} failed", name, e);
             finish("failed: " + e);
         }
     }
@@ -244,7 +244,7 @@ public final class QmpClient implements AutoCloseable {
                 return message;
             }
         } catch (JsonProcessingException e) {
-            log.debug("Not JSON from {}", name, e);
+            log.debug("Invalid JSON from {}", name, e);
         }
         throw new IOException("protocol error: expected a JSON object, but got " + start(line));
     }
@@ -283,7 +283,7 @@ public final class QmpClient implements AutoCloseable {
         }
         var waiting = pending.remove(message.get("id").asLong());
         if (waiting == null) {
-            log.debug("{} answered too late: {}", name, start(message.toString()));
+            log.debug("{} replied after the timeout: {}", name, start(message.toString()));
         } else if (message.has("return")) {
             waiting.reply().complete(message.get("return"));
         } else {
@@ -308,9 +308,9 @@ public final class QmpClient implements AutoCloseable {
         try {
             channel.close();
         } catch (IOException e) {
-            log.debug("Closing {} failed", name, e);
+            log.debug("Could not close {}", name, e);
         }
-        var lost = name + " is gone (" + why + ")";
+        var lost = name + " disconnected (" + why + ")";
         pending.forEach((id, waiting) ->
                 settle(id, QmpException.of(QmpException.Kind.LOST, waiting.command(), lost)));
         ready.completeExceptionally(QmpException.of(QmpException.Kind.LOST, "connect", lost));
@@ -325,6 +325,6 @@ public final class QmpClient implements AutoCloseable {
 
     @Override
     public void close() {
-        finish("closed by us");
+        finish("closed locally");
     }
 }

@@ -43,9 +43,9 @@ public final class QmpLines {
             }
             if (line.size() > longest) {
                 throw new IOException(
-                        "protocol error: expected lines up to "
+                        "protocol error: line exceeds "
                                 + longest
-                                + " bytes, but one is longer");
+                                + " bytes");
             }
             buffer.clear();
             var count = channel.read(buffer);

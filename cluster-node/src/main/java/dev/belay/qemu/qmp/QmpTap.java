@@ -28,7 +28,7 @@ public interface QmpTap {
                         StandardOpenOption.CREATE,
                         StandardOpenOption.APPEND);
             } catch (IOException e) {
-                throw new UncheckedIOException("The QMP dialogue cannot be recorded", e);
+                throw new UncheckedIOException("Could not record the QMP session", e);
             }
         };
     }

@@ -1,4 +1,4 @@
-/** The protocol by which QEMU and its storage daemon are told things and tell them. Knows no VM. */
+/** A client for QMP, the control protocol of QEMU and its storage daemon. Independent of VMs. */
 @NullMarked
 package dev.belay.qemu.qmp;
 

@@ -62,7 +62,7 @@ final class DiskRoom {
     /** The guest stands as this disk of it has no room. Returns at once. */
     synchronized void isFull(int disk, String name) {
         if (awaited.isEmpty()) {
-            awaited = Optional.of("its disk '%s' has no room".formatted(name));
+            awaited = Optional.of("its disk '%s' is out of space".formatted(name));
             Thread.ofVirtual().name("room-" + name).start(() -> await(disk, name));
         }
     }
@@ -70,13 +70,13 @@ final class DiskRoom {
     private void await(int disk, String name) {
         var folder = fileOf.apply(disk).map(Path::getParent);
         var what =
-                "its disk '%s' has no room: %s is full"
+                "its disk '%s' is out of space: %s is full"
                         .formatted(
                                 name,
                                 folder.map(Path::toString)
-                                        .orElse("the other server's folder with its disks"));
+                                        .orElse("the disk directory on the other server"));
         awaited = Optional.of(what);
-        log.warn("the guest waits: {}", what);
+        log.warn("Guest is paused: {}", what);
         for (var look = 1; isThere.getAsBoolean() && Waiting.millis(LOOK.toMillis()); look++) {
             if ((look % BLIND_TRY == 0 || folder.filter(DiskRoom::hasRoom).isPresent())
                     && goesOn()) {
@@ -85,7 +85,7 @@ final class DiskRoom {
             waits.accept(what);
         }
         awaited = Optional.empty();
-        log.info("the guest goes on: its disk '{}' has room again, or it is gone", name);
+        log.info("Guest is no longer waiting for space on disk '{}': space was freed or the VM has stopped", name);
     }
 
     private boolean goesOn() {
@@ -97,7 +97,7 @@ final class DiskRoom {
         try {
             return Files.getFileStore(folder).getUnallocatedSpace() >= SOME;
         } catch (IOException e) {
-            log.debug("The room in {} is not known", folder, e);
+            log.debug("Could not determine the free space in {}", folder, e);
             return false;
         }
     }

@@ -28,7 +28,7 @@ record GuestAddresses(ByteArrayInputStream json) implements GuestLine {
         var spec = replica.manifest().spec();
         if (!spec.guestAgent()) {
             throw new HypervisorException(
-                    "VM '%s' has no guest agent; give it one while it is stopped, with 'guestAgent: yes' in its file and belay vm change -f"
+                    "VM '%s' has no guest agent; stop the VM, set 'guestAgent: yes' in its file and apply it with belay vm change -f"
                             .formatted(spec.name()),
                     false);
         }
@@ -38,7 +38,7 @@ record GuestAddresses(ByteArrayInputStream json) implements GuestLine {
                     new ByteArrayInputStream(told.toString().getBytes(StandardCharsets.UTF_8)));
         } catch (IOException e) {
             throw new HypervisorException(
-                    "The guest agent of '%s' tells no addresses; see whether qemu-guest-agent runs in the guest"
+                    "The guest agent of '%s' did not report any addresses; check that qemu-guest-agent is running in the guest"
                             .formatted(spec.name()),
                     false);
         }
@@ -73,7 +73,7 @@ record GuestAddresses(ByteArrayInputStream json) implements GuestLine {
 
     @Override
     public void write(byte[] bytes) {
-        throw new UnsupportedOperationException("A list of addresses takes no keys.");
+        throw new UnsupportedOperationException("An address list is read-only.");
     }
 
     @Override

@@ -75,7 +75,7 @@ final class GuestAgent implements AutoCloseable {
                 return;
             }
         }
-        throw new IOException("it answers something else than it was asked");
+        throw new IOException("unexpected response");
     }
 
     /** The guest's own time. */
@@ -90,7 +90,7 @@ final class GuestAgent implements AutoCloseable {
         var reply = next();
         if (!reply.has("return")) {
             throw new IOException(
-                    "it refuses to set the clock: " + reply.path("error").path("desc").asText());
+                    "the request to set the clock was refused: " + reply.path("error").path("desc").asText());
         }
     }
 
@@ -138,7 +138,7 @@ final class GuestAgent implements AutoCloseable {
     }
 
     private static IOException refused(JsonNode reply) {
-        return new IOException("it refuses: " + reply.path("error").path("desc").asText());
+        return new IOException("request refused: " + reply.path("error").path("desc").asText());
     }
 
     private void send(String command, ObjectNode arguments) throws IOException {
@@ -156,9 +156,9 @@ final class GuestAgent implements AutoCloseable {
                 return JSON.readTree(line);
             }
         } catch (AsynchronousCloseException e) {
-            throw new IOException("none answers within " + limit.toSeconds() + " s", e);
+            throw new IOException("no response within " + limit.toSeconds() + " s", e);
         }
-        throw new IOException("it ended the talk");
+        throw new IOException("connection closed");
     }
 
     @Override
@@ -166,7 +166,7 @@ final class GuestAgent implements AutoCloseable {
         try {
             channel.close();
         } catch (IOException e) {
-            throw new AssertionError("A local socket can always be closed", e);
+            throw new AssertionError("Could not close a local socket", e);
         }
     }
 }

@@ -120,7 +120,7 @@ final class GuestClock {
                 // Whoever froze it has died, or the guest has moved here meanwhile.
                 agent.thaw();
                 log.warn(
-                        "The file systems of {} were left frozen, and are no more",
+                        "{}: thawed file systems that had been left frozen",
                         replica.right());
             }
             // A guest that is ahead knows the time from somewhere else.
@@ -133,7 +133,7 @@ final class GuestClock {
         } catch (IOException e) {
             log.atLevel(failedBefore ? Level.DEBUG : Level.INFO)
                     .log(
-                            "The clock of {} may be behind, as its guest agent did not set it: {}",
+                            "{}: the guest clock may be behind because the guest agent did not set it: {}",
                             replica.right(),
                             e.getMessage());
             failedBefore = true;

@@ -48,9 +48,9 @@ public final class GuestDoors {
         var vm = replica.right().vm();
         return new HypervisorException(
                 door == GuestDoor.CONSOLE
-                        ? "VM '%s' was started by an older Belay, which lets nobody type into its console; stop it and start it again"
+                        ? "VM '%s' was started by an older Belay version without serial console input; stop and start the VM"
                                 .formatted(vm)
-                        : "VM '%s' has no screen; give it one while it is stopped, with 'screen: yes' in its file and belay vm change -f"
+                        : "VM '%s' has no screen; stop the VM, set 'screen: yes' in its file and apply it with belay vm change -f"
                                 .formatted(vm),
                 false);
     }

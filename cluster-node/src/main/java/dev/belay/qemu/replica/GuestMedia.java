@@ -51,13 +51,13 @@ public final class GuestMedia {
         return trouble()
                 .or(() ->
                         isAtWork.get()
-                                ? Optional.of("A CD drive is just getting another medium")
+                                ? Optional.of("An ISO change is in progress")
                                 : known.stream()
                                         .flatMap(drive -> drive.image().stream())
                                         .filter(path -> !isOpen(Path.of(path)))
                                         .findFirst()
                                         .map(path ->
-                                                "The file %s was replaced while the guest had it in a drive: eject it and insert it again"
+                                                "The file %s was replaced while it was in the VM's CD drive. Eject and reinsert it"
                                                         .formatted(path)));
     }
 
@@ -71,7 +71,7 @@ public final class GuestMedia {
             var wanted = Files.readAttributes(medium, BasicFileAttributes.class).fileKey();
             return open.anyMatch(file -> isAt(file, wanted));
         } catch (IOException e) {
-            log.debug("It is not known which files {} has open", replica.right(), e);
+            log.debug("Could not list the open files of {}", replica.right(), e);
             return true;
         }
     }
@@ -106,7 +106,7 @@ public final class GuestMedia {
             known = drives;
             trouble = Optional.empty();
         } catch (QmpException e) {
-            var why = "A CD drive does not get its medium: " + e.getMessage();
+            var why = "Could not change the ISO in a CD drive: " + e.getMessage();
             if (!trouble.equals(Optional.of(why))) {
                 log.warn("{}: {}", replica.right(), why);
             }
@@ -153,7 +153,7 @@ public final class GuestMedia {
         name.ifPresent(node -> run("blockdev-insert-medium", drive(k).put("node-name", node)));
         run("blockdev-close-tray", drive(k));
         log.info(
-                "{} has {} in its CD drive '{}'",
+                "{} now has {} in CD drive '{}'",
                 replica.right(),
                 drive.image().orElse("nothing"),
                 drive.name());
@@ -183,7 +183,7 @@ public final class GuestMedia {
             throw QmpException.of(
                     QmpException.Kind.NOT_SENT,
                     "connect",
-                    "QEMU of " + replica.right() + " does not answer");
+                    "QEMU for " + replica.right() + " is not responding");
         }
         return client;
     }

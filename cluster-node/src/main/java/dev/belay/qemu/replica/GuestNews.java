@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 final class GuestNews {
     private static final Logger log = LoggerFactory.getLogger(GuestNews.class);
 
-    private static final String PAUSED = "QEMU paused the guest for an I/O error";
+    private static final String PAUSED = "QEMU paused the guest after an I/O error";
 
     private final Manifest manifest;
     private final Consumer<ReplicaEvent> observer;
@@ -140,7 +140,7 @@ final class GuestNews {
     private void passedOn(int k, String reason) {
         tries.readFailed();
         log.warn(
-                "{} cannot read a part of its disk {}, and no other copy is there: {}",
+                "{}: read error on disk {}, and no other copy is available: {}",
                 manifest.right(),
                 k,
                 reason);

@@ -39,7 +39,7 @@ record GuestPicture(InputStream image) implements GuestLine {
 
     @Override
     public void write(byte[] bytes) {
-        throw new UnsupportedOperationException("A picture takes no keys.");
+        throw new UnsupportedOperationException("A screenshot is read-only.");
     }
 
     @Override
@@ -47,7 +47,7 @@ record GuestPicture(InputStream image) implements GuestLine {
         try {
             image.close();
         } catch (IOException e) {
-            throw new UncheckedIOException("A file that was only read can always be closed", e);
+            throw new UncheckedIOException("Could not close the screenshot file", e);
         }
     }
 }

@@ -38,7 +38,7 @@ final class GuestSleep {
     /** Returns at once. */
     void wake() {
         log.warn(
-                "The guest of {} went to sleep, and is woken. Disable sleep in its power settings",
+                "{}: the guest went to sleep; waking it. Disable sleep in the guest's power settings",
                 right);
         wake(sleeps.incrementAndGet());
     }
@@ -67,7 +67,7 @@ final class GuestSleep {
 
     Optional<String> trouble() {
         return Optional.of(
-                        "its guest is asleep and does not wake up; disable sleep in its power settings")
+                        "the guest is asleep and cannot be woken; disable sleep in its power settings")
                 .filter(_ -> staysAsleep);
     }
 }

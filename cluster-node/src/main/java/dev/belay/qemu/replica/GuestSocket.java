@@ -59,7 +59,7 @@ record GuestSocket(SocketChannel channel, GuestPauses pauses) implements GuestLi
         try {
             channel.close();
         } catch (IOException e) {
-            throw new UncheckedIOException("A local socket can always be closed", e);
+            throw new UncheckedIOException("Could not close a local socket", e);
         }
     }
 }

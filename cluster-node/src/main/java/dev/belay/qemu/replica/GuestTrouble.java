@@ -85,10 +85,10 @@ final class GuestTrouble {
                         ? Optional.empty()
                         : restarts.or(() ->
                                 Optional.of(
-                                        "its guest restarts itself again and again"
+                                        "the guest is in a reboot loop"
                                                 + (words.isEmpty()
                                                         ? ""
-                                                        : "; its console said last: " + words)));
+                                                        : "; last console output: " + words)));
         return restarts;
     }
 
@@ -99,7 +99,7 @@ final class GuestTrouble {
                 .filter(line -> line.contains(PANIC))
                 .findFirst()
                 .map(line ->
-                        "its guest's kernel panicked and stands; its console said last: " + line);
+                        "the guest halted with a kernel panic; last console output: " + line);
     }
 
     /** Of a kernel that panicked why, and not when it restarts. */

@@ -64,12 +64,12 @@ public final class GuestWeight {
         try {
             Autogroup.set(Path.of("/proc", Long.toString(pid), "autogroup"), nice);
         } catch (IOException e) {
-            log.debug("the weight of process {}'s session stays", pid, e);
+            log.debug("Could not set the autogroup priority of process {}", pid, e);
         }
         try {
             var _ = (int) SETPRIORITY.invokeExact(PRIO_PGRP, (int) pid, nice);
         } catch (Throwable e) {
-            throw new AssertionError("setpriority takes three numbers", e);
+            throw new AssertionError("Unexpected exception from setpriority", e);
         }
     }
 }

@@ -27,27 +27,21 @@ import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The node's end of one leash: the small process that is the parent of QEMU or of a storage daemon
- * and stops or kills it at its deadline whatever becomes of this JVM (safety.md 9).
- */
+/** Client for one leash: the small watchdog process that is the parent of QEMU or a storage daemon and pauses or kills it at its deadline, even if this JVM hangs or dies (safety.md 9). */
 public final class Leash {
     private static final Logger log = LoggerFactory.getLogger(Leash.class);
     private static final Duration REPLY_LIMIT = Duration.ofSeconds(2);
 
-    /** Three kill budgets, as a leash counts; of another budget it is said some moments off. */
+    /** A leash pauses its child three kill budgets before the deadline. This value assumes the default budget; with any other, {@link #isPaused} is slightly early or late. */
     private static final long PAUSES_BEFORE = 750_000_000L;
 
-    /** In its last words when it was begun so late that it started nothing. */
+    /** Part of the error a leash prints if its deadline passed before it could start the child. */
     private static final String TOO_LATE = "the deadline is over";
 
     private static final String OK = "ok";
     private static final String IS_PAUSED = "refused: paused";
 
-    /**
-     * Not virtual threads: those share few carriers with starts, which hold one while they spawn a
-     * process, and a grant must not wait for that. As many threads as leashes hang, one otherwise.
-     */
+    /** Uses platform threads: virtual threads share a few carriers with VM starts, which pin one while spawning a process, and a lease grant must not wait for that. The pool normally has one thread and grows with each hung leash. */
     private static final ExecutorService TELLERS =
             Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("leash-", 0).factory());
 
@@ -56,10 +50,10 @@ public final class Leash {
     private final AtomicLong told = new AtomicLong();
     private final AtomicBoolean telling = new AtomicBoolean();
 
-    /** It said so, and has not said since that its program goes on. */
+    /** True from the leash reporting a pause until it reports that the child has resumed. */
     private volatile boolean paused;
 
-    /** What the quorum granted and it has not been told yet, while it is paused; 0: nothing. */
+    /** A deadline granted by the quorum but not yet sent to the paused leash, or 0 for none. */
     private final AtomicLong toWake = new AtomicLong();
 
     Leash(Path socket) {
@@ -67,10 +61,9 @@ public final class Leash {
     }
 
     /**
-     * Whether its program stands, as far as is known here: it said so, or the last deadline that it
-     * was told is over.
+     * Returns whether the child is believed to be paused, because the leash reported it or the latest deadline has passed.
      *
-     * @param now on CLOCK_BOOTTIME
+     * @param now the current CLOCK_BOOTTIME
      */
     boolean isPaused(long now) {
         long last = wanted.get();
@@ -78,67 +71,57 @@ public final class Leash {
     }
 
     /**
-     * From here on its deadline stops the program and does not kill it. Blocks.
+     * Makes the leash pause the child at the deadline instead of killing it. Blocks.
      *
-     * @return false: it goes on killing
+     * @return false if the leash will still kill the child
      */
     boolean mayPause() {
         try {
             return say("pausable").equals(OK);
         } catch (IOException e) {
-            log.warn("The leash at {} does not answer: {}", socket, e.toString());
+            log.warn("Watchdog at {} is not responding: {}", socket, e.toString());
             return false;
         }
     }
 
-    /**
-     * Stops the program now, if its deadline would only stop it, until it is woken. Returns at
-     * once.
-     */
+    /** Pauses the child until {@link #wake}, provided it is pausable. Does not block. */
     void pause() {
         TELLERS.execute(() -> {
             try {
                 paused |= say("pause").equals(OK);
             } catch (IOException e) {
-                log.debug("The leash at {} does not answer: {}", socket, e.toString());
+                log.debug("Watchdog at {} is not responding: {}", socket, e.toString());
             }
         });
     }
 
-    /**
-     * Has small messages on the program's TCP connections leave at once, instead of waiting until
-     * earlier ones are acknowledged. Returns at once.
-     */
+    /** Sets TCP_NODELAY on the child's connections, so that small messages do not wait for earlier ones to be acknowledged. Does not block. */
     void hurry() {
         TELLERS.execute(() -> {
             try {
                 var reply = say("hurry");
                 if (!reply.equals(OK)) {
                     log.info(
-                            "Checkpoints take up to 40 ms longer than they need to, as the leash at {} may not hurry them: {}. A container needs the capability SYS_PTRACE for that",
+                            "Watchdog at {} cannot set TCP_NODELAY, so checkpoints take up to 40 ms longer: {}. In a container, add the SYS_PTRACE capability",
                             socket,
                             reply);
                 }
             } catch (IOException e) {
-                log.debug("The leash at {} does not answer: {}", socket, e.toString());
+                log.debug("Watchdog at {} is not responding: {}", socket, e.toString());
             }
         });
     }
 
-    /**
-     * By the quorum's word alone: a program that was paused goes on until this deadline. Returns at
-     * once, and is to be repeated with each grant while {@link #isPaused}.
-     */
+    /** Resumes a paused child until the deadline, which must come from a lease granted by the quorum. Does not block. Call it on every grant while {@link #isPaused} is true. */
     void wake(long deadline) {
         toWake.accumulateAndGet(deadline, Math::max);
         extend(deadline);
     }
 
     /**
-     * Starts the program under a leash that is armed from its first moment. Blocks shortly; on a
-     * busy machine longer than a lease, and then the newest one counts.
+     * Starts the program under a leash that is armed from the outset. Usually blocks briefly. If a busy machine makes the launch outlast the lease, it is retried with the latest deadline.
      *
-     * @param lease its newest deadline; fails when it is over
+     * @param lease supplies the latest deadline, and throws if the lease has expired
      */
     public static Leashed start(
             QemuSettings settings,
@@ -168,13 +151,13 @@ public final class Leash {
         command.addAll(program);
         var result = Tool.run(settings.patience(), command);
         if (!result.ok() && result.complaint().contains(TOO_LATE)) {
-            log.warn("{} is started again: its leash came too late", program.getFirst());
+            log.warn("Retrying the launch of {}: the lease deadline passed before its watchdog started", program.getFirst());
             return start(settings, files, role, lease, program);
         }
         if (!result.ok()) {
             throw new HypervisorException(
                     program.getFirst()
-                            + " could not be started under its leash: "
+                            + " could not be started by its watchdog: "
                             + result.complaint(),
                     true);
         }
@@ -182,15 +165,15 @@ public final class Leash {
                 LeashStatus.read(files.leashStatus(role))
                         .orElseThrow(() ->
                                 new HypervisorException(
-                                        "The leash of "
+                                        "The watchdog for "
                                                 + program.getFirst()
-                                                + " wrote no status to "
+                                                + " did not write its status to "
                                                 + files.leashStatus(role)
-                                                + "; is the file system full?",
+                                                + ". Check whether the file system is full.",
                                         true));
         return new Leashed(
                 new ProcessId(status.child(), status.childStart()),
-                // A leash whose program failed at once may be gone already.
+                // The leash may already have exited if its child failed immediately.
                 ProcessId.of(status.leash()).orElse(new ProcessId(status.leash(), 0)));
     }
 
@@ -202,10 +185,7 @@ public final class Leash {
         }
     }
 
-    /**
-     * Moves the deadline, never backwards. Returns at once; a leash that hangs holds up nobody
-     * else, and gets the newest deadline when it answers again.
-     */
+    /** Extends the deadline; never shortens it. Does not block. A hung leash delays no other, and receives the latest deadline once it responds again. */
     void extend(long deadline) {
         wanted.accumulateAndGet(deadline, Math::max);
         if (telling.compareAndSet(false, true)) {
@@ -214,9 +194,9 @@ public final class Leash {
     }
 
     /**
-     * Like {@link #extend}, and returns when the leash has said something. Blocks.
+     * Like {@link #extend}, but blocks until the leash replies.
      *
-     * @return whether it holds its program until the deadline
+     * @return whether the leash will keep its child running until the deadline
      */
     boolean extendNow(long deadline) {
         try {
@@ -226,7 +206,7 @@ public final class Leash {
             }
             return holds;
         } catch (IOException e) {
-            log.warn("The leash at {} does not answer: {}", socket, e.toString());
+            log.warn("Watchdog at {} is not responding: {}", socket, e.toString());
             return false;
         }
     }
@@ -242,13 +222,13 @@ public final class Leash {
             }
             answered = true;
         } catch (IOException e) {
-            // Gone with its program, or hung: the next grant tries again.
-            log.debug("The leash at {} does not answer: {}", socket, e.toString());
+            // The leash exited with its child or is hung. The next grant retries.
+            log.debug("Watchdog at {} is not responding: {}", socket, e.toString());
         } finally {
             telling.set(false);
         }
         if (answered && isBehind()) {
-            // A grant came after the last look and before the flag fell.
+            // A grant arrived between the last check and clearing the flag.
             extend(wanted.get());
         }
     }
@@ -261,7 +241,7 @@ public final class Leash {
         switch (reply) {
             case OK -> paused = false;
             case IS_PAUSED -> paused = true;
-            default -> log.warn("The leash at {} answers: {}", socket, reply);
+            default -> log.warn("Watchdog at {} sent an unexpected reply: {}", socket, reply);
         }
     }
 
@@ -276,7 +256,7 @@ public final class Leash {
         }
     }
 
-    /** Returns when the leash ends, as it does with its program, or does not answer. Blocks. */
+    /** Blocks until the leash exits, which it does with its child, or cannot be reached. */
     void awaitEnd() {
         try (var channel = SocketChannel.open(StandardProtocolFamily.UNIX)) {
             channel.connect(UnixDomainSocketAddress.of(socket));
@@ -285,7 +265,7 @@ public final class Leash {
                 nothing.clear();
             }
         } catch (IOException e) {
-            log.debug("The leash at {} is gone: {}", socket, e.toString());
+            log.debug("Watchdog at {} has exited: {}", socket, e.toString());
         }
     }
 
@@ -293,7 +273,7 @@ public final class Leash {
         try {
             channel.close();
         } catch (IOException e) {
-            log.debug("Closing a leash's socket failed", e);
+            log.debug("Could not close a watchdog socket", e);
         }
     }
 }

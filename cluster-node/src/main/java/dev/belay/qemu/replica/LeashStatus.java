@@ -45,7 +45,7 @@ public record LeashStatus(long leash, long child, long childStart, String state)
     /** For people. */
     public String words() {
         if (leaseExpired()) {
-            return "killed by its leash: the lease ran out";
+            return "killed by its watchdog because the lease expired";
         }
         if (state.startsWith("exited:")) {
             return "exit status " + state.substring("exited:".length());
@@ -53,6 +53,6 @@ public record LeashStatus(long leash, long child, long childStart, String state)
         if (state.startsWith("signalled:")) {
             return "killed by signal " + state.substring("signalled:".length());
         }
-        return "its leash did not see how it ended";
+        return "its watchdog recorded no exit status";
     }
 }

@@ -64,12 +64,12 @@ public final class PowerButton {
             stands = System.nanoTime() - ran > STANDS.toNanos();
         }
         return Optional.of(
-                "killed after %d s: its guest %s"
+                "killed after %d s: the guest %s"
                         .formatted(
                                 Duration.ofNanos(System.nanoTime() - begun)
                                         .plusMillis(500)
                                         .toSeconds(),
-                                stands ? "stood still" : "had not switched itself off"));
+                                stands ? "was paused" : "did not shut down"));
     }
 
     /** Returns at once: an agent that does not answer must not make the guest's time longer. */
@@ -86,7 +86,7 @@ public final class PowerButton {
             agent.shutDown();
         } catch (IOException e) {
             log.debug(
-                    "The guest agent of {} says nothing about a shutdown: {}",
+                    "{}: the guest agent did not acknowledge the shutdown: {}",
                     replica.right(),
                     e.getMessage());
         } finally {

@@ -44,7 +44,7 @@ final class QuietGuest implements GuestLine {
     static QuietGuest of(Replica replica, Duration beginsWithin, Duration longest)
             throws IOException {
         if (!replica.becomesQuiet()) {
-            throw new HypervisorException("another backup does that just now", false);
+            throw new HypervisorException("another backup is already freezing the file systems", false);
         }
         var guest = new QuietGuest(replica);
         // First: however this goes on, somebody thaws them.
@@ -57,7 +57,7 @@ final class QuietGuest implements GuestLine {
         } catch (IOException e) {
             guest.close();
             throw new HypervisorException(
-                    "the guest agent did not do it: " + e.getMessage(), false);
+                    "the guest agent failed: " + e.getMessage(), false);
         } catch (RuntimeException e) {
             guest.close();
             throw e;
@@ -75,14 +75,14 @@ final class QuietGuest implements GuestLine {
             }
         }
         if (System.nanoTime() > end) {
-            throw new IOException("it took longer than %d s".formatted(limit.toSeconds()));
+            throw new IOException("timed out after %d s".formatted(limit.toSeconds()));
         }
     }
 
     private void thawAfter(Duration longest) {
         try {
             if (!unneeded.await(longest.toMillis(), TimeUnit.MILLISECONDS)) {
-                log.warn("{} was frozen for too long, and is thawed", replica.right());
+                log.warn("{}: file systems were frozen for too long; thawing them", replica.right());
                 unneeded.countDown();
             }
             tried.await();
@@ -103,7 +103,7 @@ final class QuietGuest implements GuestLine {
         } catch (IOException e) {
             if (!isTold) {
                 log.warn(
-                        "The file systems of {} are not thawed yet, and it is tried again: {}",
+                        "{}: could not thaw the file systems; retrying: {}",
                         replica.right(),
                         e.getMessage());
             }
@@ -125,7 +125,7 @@ final class QuietGuest implements GuestLine {
 
     @Override
     public void write(byte[] bytes) {
-        throw new UnsupportedOperationException("File systems take no keys.");
+        throw new UnsupportedOperationException("A file system freeze accepts no input.");
     }
 
     @Override

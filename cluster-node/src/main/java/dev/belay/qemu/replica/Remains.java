@@ -67,8 +67,7 @@ public final class Remains {
                 throw new HypervisorException(
                         "Process "
                                 + left.getFirst().pid()
-                                + " was killed but does not go away; it hangs in the kernel, for"
-                                + " storage that does not answer, most likely. Mend that, or reboot the server.",
+                                + " was killed but is stuck in the kernel, most likely on unresponsive storage. Fix the storage or reboot the server.",
                         false);
             }
         }
@@ -151,7 +150,7 @@ public final class Remains {
                 }
             }
         } catch (IOException e) {
-            throw new HypervisorException("/proc cannot be read: " + e.getMessage(), false);
+            throw new HypervisorException("Cannot read /proc: " + e.getMessage(), false);
         }
         return found;
     }

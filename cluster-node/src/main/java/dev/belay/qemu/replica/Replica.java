@@ -149,7 +149,7 @@ public final class Replica {
                 right(),
                 isRunning(),
                 isRunning()
-                        ? manifest.program() + " is process " + pid
+                        ? manifest.program() + " has PID " + pid
                         : manifest.ended().orElse("not running"),
                 pairRole);
     }
@@ -202,10 +202,10 @@ public final class Replica {
         var client = qmp;
         var listener = pair;
         if (client != null && (listener == null || listener.letsGoOn())) {
-            log.warn("{} tries again what its disk refused", right());
+            log.warn("{} is retrying failed disk I/O", right());
             client.execute("cont", COMMAND_LIMIT)
                     .exceptionally(e -> {
-                        log.warn("{} does not go on", right(), e);
+                        log.warn("{} could not be resumed", right(), e);
                         return null;
                     });
         }
@@ -307,7 +307,7 @@ public final class Replica {
         var client = storageQmp;
         if (client == null || !client.isOpen()) {
             throw new HypervisorException(
-                    "The storage daemon of " + right() + " does not answer.", true);
+                    "The storage daemon for " + right() + " is not responding.", true);
         }
         return client;
     }
@@ -357,7 +357,7 @@ public final class Replica {
             case GuestSleep.SUSPENDED -> sleep.wake();
             case "prelaunch" -> {
                 // The process that started it died before it said cont: nobody will now.
-                log.warn("{} was never continued; it is ended", right());
+                log.warn("{} never finished starting; killing it", right());
                 killMain();
             }
             default -> log.debug("{} is {}", right(), status);
@@ -408,7 +408,7 @@ public final class Replica {
                     .map(node -> Path.of(node.path("file").asText()))
                     .findFirst();
         } catch (QmpException e) {
-            log.debug("{} does not tell where its disk {} is", right(), disk, e);
+            log.debug("{} did not report the path of disk {}", right(), disk, e);
             return Optional.empty();
         }
     }
@@ -451,7 +451,7 @@ public final class Replica {
         if (client != null) {
             client.execute("system_powerdown", COMMAND_LIMIT)
                     .exceptionally(e -> {
-                        log.warn("{} cannot be asked to power off", right(), e);
+                        log.warn("{}: could not send the shutdown request", right(), e);
                         return null;
                     });
         }
@@ -475,10 +475,10 @@ public final class Replica {
     /** Kills a replica whose guest QEMU has given up: only a reset would get it to run again. */
     private void giveUp() {
         log.error(
-                "{} is ended, as QEMU cannot run its guest on: {}",
+                "{} is being killed because QEMU can no longer run the guest: {}",
                 right(),
                 files.lastWords(Role.QEMU));
-        end.killedFor("could not run the guest on (internal error)");
+        end.killedFor("could no longer run the guest (internal error)");
         killMain();
     }
 
@@ -506,7 +506,7 @@ public final class Replica {
             if (client != null && client.isOpen()) {
                 return;
             }
-            log.warn("{} lives but does not answer on QMP; connecting again", right());
+            log.warn("{} is running but not responding on QMP; reconnecting", right());
             try {
                 // One that stood when this process of the node came up was never connected to.
                 if (storageQmp == null) {
@@ -516,7 +516,7 @@ public final class Replica {
                     catchUp(connectQemu(RECONNECT_LIMIT));
                 }
             } catch (QmpException e) {
-                log.error("{} does not answer on QMP: {}", right(), e.getMessage());
+                log.error("{} is not responding on QMP: {}", right(), e.getMessage());
             }
             if (!Waiting.millis(RECONNECT_PAUSE_MILLIS)) {
                 return;
@@ -537,7 +537,7 @@ public final class Replica {
                 catchUp(connectQemu(patience));
             }
         } catch (QmpException e) {
-            log.error("{} was found alive but does not answer: {}", right(), e.getMessage());
+            log.error("{} is still running but not responding: {}", right(), e.getMessage());
             watchMain();
             Thread.ofVirtual().name("reconnect-" + right().vm()).start(this::reconnect);
         }
@@ -545,7 +545,7 @@ public final class Replica {
 
     private void meetStorage(Duration patience) {
         if (!manifest.isHolder() && isStorageGone()) {
-            news.allDisksFailed("the storage daemon is gone");
+            news.allDisksFailed("the storage daemon has exited");
         } else if (manifest.storage().isPresent()) {
             connectStorage(patience);
         }
@@ -605,7 +605,7 @@ public final class Replica {
             if (!Waiting.millis(TOGETHER_MILLIS) || released || !isMainAlive() || end.isBegun()) {
                 return;
             }
-            news.allDisksFailed("the storage daemon is gone (" + why + ")");
+            news.allDisksFailed("the storage daemon has exited (" + why + ")");
         }
     }
 }

@@ -122,7 +122,7 @@ final class ReplicaEnd {
         var how =
                 killedFor
                         .or(() -> last.map(LeashStatus::words))
-                        .orElse("its leash did not see how it ended");
+                        .orElse("its watchdog recorded no exit status");
         untold = replica.isRunning();
         boolean ran = replica.toEnded();
         if (!ran) {
@@ -147,7 +147,7 @@ final class ReplicaEnd {
             replica.record(replica.manifest().toEnded(replica.manifest().program() + ": " + how));
             cleared = true;
         } catch (IOException | RuntimeException e) {
-            log.error("What is left of {} could not be cleared away", replica.right(), e);
+            log.error("{}: cleanup failed", replica.right(), e);
         }
         ended.complete(null);
     }
@@ -160,7 +160,7 @@ final class ReplicaEnd {
                 return;
             } catch (HypervisorException e) {
                 log.error(
-                        "{} ended, but not all of it; it counts as running until then",
+                        "{} has exited, but counts as running until all of its processes are gone",
                         replica.right(),
                         e);
                 if (!Waiting.millis(1000)) {

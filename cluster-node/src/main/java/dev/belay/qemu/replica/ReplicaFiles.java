@@ -153,9 +153,9 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         try {
             var lines = Files.readAllLines(log(role), StandardCharsets.ISO_8859_1);
             var told = lines.subList(Math.max(0, lines.size() - 3), lines.size());
-            return told.isEmpty() ? "it printed nothing" : String.join("; ", told);
+            return told.isEmpty() ? "no output" : String.join("; ", told);
         } catch (IOException e) {
-            return "it left no log";
+            return "no log file";
         }
     }
 
@@ -168,7 +168,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         try {
             ConsoleLogs.keep(this);
         } catch (IOException | RuntimeException e) {
-            log.warn("The last lines of the console of {} {} are lost", vm, epoch, e);
+            log.warn("Could not save the last serial console output of {} {}", vm, epoch, e);
         }
         if (Files.isDirectory(dir)) {
             try (var files = Files.list(dir)) {

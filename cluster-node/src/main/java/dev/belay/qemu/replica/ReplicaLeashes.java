@@ -86,7 +86,7 @@ public final class ReplicaLeashes {
         boolean locks = !DiskFiles.shared(replica.manifest().spec()).isEmpty();
         if (!locks && !all().stream().allMatch(Leash::mayPause)) {
             log.warn(
-                    "{} is killed when its lease is over: its leash cannot pause it",
+                    "{} will be killed if its lease expires, because its watchdog cannot pause it",
                     replica.right());
         }
     }
@@ -140,7 +140,7 @@ public final class ReplicaLeashes {
         if (since == 0) {
             standsSince = System.nanoTime();
         } else if (System.nanoTime() - since > STANDS_FOR_GOOD_NANOS) {
-            log.error("{} was paused and does not go on; it is killed", replica.right());
+            log.error("{} did not resume after being paused; killing it", replica.right());
             replica.killMain();
         }
         all().forEach(leash -> leash.wake(deadline));
@@ -148,7 +148,7 @@ public final class ReplicaLeashes {
 
     private void goesOn() {
         if (standsSince != 0) {
-            log.info("{} was paused while its server had no lease, and goes on", replica.right());
+            log.info("{} resumed after being paused while its server had no lease", replica.right());
             standsSince = 0;
         }
     }

@@ -41,7 +41,7 @@ public final class ReplicaLogs implements AutoCloseable {
                     }
                 }
             } catch (IOException | RuntimeException e) {
-                log.debug("logs of what runs here could not be shortened", e);
+                log.debug("Could not truncate the VM logs", e);
             }
         }
     }

@@ -218,16 +218,16 @@ public final class StorageDaemon {
         var why = e.description();
         return isInUse(e)
                 ? new HypervisorException(
-                        "The disk '"
+                        "Disk '"
                                 + disk.name()
                                 + "' at "
                                 + path
                                 + " is in use by another server or program ("
                                 + why.lines().findFirst().orElse(why)
-                                + "). Belay tries again. If it is on NFS, that may keep a dead server's lock for minutes.",
+                                + "). Belay will retry. NFS can hold a failed server's lock for several minutes.",
                         false)
                 : new HypervisorException(
-                        "The disk '" + disk.name() + "' at " + path + " cannot be opened: " + why,
+                        "Disk '" + disk.name() + "' at " + path + " cannot be opened: " + why,
                         true);
     }
 
@@ -269,9 +269,9 @@ public final class StorageDaemon {
             return socket.getLocalPort();
         } catch (IOException e) {
             throw new HypervisorException(
-                    "No port can be had on "
+                    "Cannot allocate a port on "
                             + settings.nbdAddress()
-                            + ", where disks are served: "
+                            + " to export disks: "
                             + e.getMessage(),
                     true);
         }

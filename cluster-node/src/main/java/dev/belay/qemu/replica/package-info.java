@@ -1,6 +1,4 @@
-/**
- * One replica of a VM on this server: its processes, their leashes, what is written down of them.
- */
+/** One VM instance (replica) on this server: its processes, their watchdogs and its state files. */
 @NullMarked
 package dev.belay.qemu.replica;
 

@@ -106,7 +106,7 @@ public record BridgeView(
                         ? unclear(bridge)
                         : !port.get().carrier()
                                 ? port.get().name() + " has no carrier"
-                                : silent ? "no gateway answers at " + port.get().name() : "";
+                                : silent ? "the gateway is not responding on " + port.get().name() : "";
         return new Uplink(
                 name, health, why, used, Boolean.TRUE.equals(gateways.get(name)), obstacle(bridge));
     }
@@ -119,7 +119,7 @@ public record BridgeView(
     private String unclear(Link bridge) {
         var candidates =
                 candidates(bridge).stream().map(Link::name).collect(Collectors.joining(" or "));
-        return "it is not known which port of %s leads to the clients%s; say so in belay.uplinks"
+        return "cannot determine which port of %s is the uplink%s; set it in belay.uplinks"
                 .formatted(bridge.name(), candidates.isEmpty() ? "" : ": " + candidates);
     }
 
@@ -139,21 +139,21 @@ public record BridgeView(
             return Optional.of("belay.detour.allowed is off");
         }
         if (!PLAIN.matcher(name).matches()) {
-            return Optional.of("the name of the bridge %s has unusual signs".formatted(name));
+            return Optional.of("the bridge name %s contains unsupported characters".formatted(name));
         }
         if (bridge.spanningTree()) {
             return Optional.of(
-                    "%s speaks the spanning tree protocol, so a port that joins is deaf for long"
+                    "%s has STP enabled, which delays forwarding on new ports"
                             .formatted(name));
         }
         if (bridge.vlanAware()) {
-            return Optional.of("%s filters VLANs by port".formatted(name));
+            return Optional.of("%s has VLAN filtering enabled".formatted(name));
         }
         if (cluster.isEmpty()) {
-            return Optional.of("the device of the cluster network is not known");
+            return Optional.of("the cluster network interface is unknown");
         }
         return isOver(cluster.get(), bridge)
-                ? Optional.of("the cluster network goes over %s, too".formatted(name))
+                ? Optional.of("the cluster network also uses %s".formatted(name))
                 : Optional.empty();
     }
 

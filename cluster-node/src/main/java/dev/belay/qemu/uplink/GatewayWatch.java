@@ -75,7 +75,7 @@ final class GatewayWatch implements AutoCloseable {
                     look(now, bridge);
                 } catch (IOException e) {
                     // No answer to a question that was not asked.
-                    log.debug("The gateway of {} cannot be asked", bridge, e);
+                    log.debug("Could not probe the gateway of {}", bridge, e);
                 }
             }
             var heard = new HashMap<String, Boolean>();
@@ -127,7 +127,7 @@ final class GatewayWatch implements AutoCloseable {
                                 (byte) bytes
                             });
         } catch (UnknownHostException e) {
-            throw new IllegalStateException("Four bytes are an address", e);
+            throw new IllegalStateException("Invalid IPv4 address length", e);
         }
     }
 

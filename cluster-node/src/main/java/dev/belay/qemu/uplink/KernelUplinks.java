@@ -129,7 +129,7 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
                             .toList();
             return BridgeView.cluster(links, owners);
         } catch (IOException e) {
-            log.debug("The device of the cluster network cannot be found", e);
+            log.debug("Could not find the cluster network interface", e);
             return Optional.empty();
         }
     }
@@ -169,7 +169,7 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
                         return work.run(now(), kernel);
                     } catch (IOException e) {
                         throw new HypervisorException(
-                                "The way of guests to their clients could not be changed: "
+                                "Could not reroute VM traffic: "
                                         + e.getMessage(),
                                 true);
                     }
@@ -326,7 +326,7 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
                 .filter(_ -> now.uplink(bridge).obstacle().isEmpty())
                 .orElseThrow(() ->
                         new HypervisorException(
-                                "Guests cannot be led around: "
+                                "Uplink failover is not possible: "
                                         + now.uplink(bridge).obstacle().orElse("no bridge"),
                                 true));
     }
@@ -371,10 +371,10 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
         try {
             if (Files.exists(FIREWALLED) && Files.readString(FIREWALLED).strip().equals("1")) {
                 log.warn(
-                        "iptables filters what goes through bridges here (bridge-nf-call-iptables), as Docker wants it: see that its FORWARD rules let guests through on all bridges");
+                        "iptables filters bridged traffic on this server (bridge-nf-call-iptables, as used by Docker). Make sure the FORWARD rules allow VM traffic on all bridges");
             }
         } catch (IOException e) {
-            log.debug("It is not known whether iptables filters bridges", e);
+            log.debug("Could not determine whether iptables filters bridged traffic", e);
         }
     }
 

@@ -1,4 +1,4 @@
-/** The bridges' ways to the clients, and the way through another server when one is dead. */
+/** Monitors bridge uplinks and reroutes VM traffic through another server when one fails. */
 @NullMarked
 package dev.belay.qemu.uplink;
 
