@@ -1,4 +1,4 @@
-/** What the HTTP endpoint talks to. */
+/** The interface between the HTTP API and the cluster. */
 @NullMarked
 package dev.belay.admin;
 

@@ -1,4 +1,6 @@
-/** The entity of the cluster as a whole: whether Belay moves VMs by itself. */
+/**
+ * Entities for cluster-wide state: disarming, membership, access, encryption, images and schedules.
+ */
 @NullMarked
 package dev.belay.calm;
 

@@ -15,9 +15,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stays connected to one server's lifeline and reports each look at it: at once when the connection
- * breaks, otherwise a few times a second. While the node's process refuses connections, it also
- * tries the port of the replicas' leashes.
+ * Keeps a connection open to one server's liveness port and reports every probe: immediately when
+ * the connection breaks, otherwise a few times per second. While the node process refuses
+ * connections, it also probes the port of the VM watchdogs.
  */
 final class LifelineWatch {
     private static final Logger LOG = LoggerFactory.getLogger(LifelineWatch.class);
@@ -26,10 +26,10 @@ final class LifelineWatch {
     private static final int ANSWER = 400;
     private static final int CONNECT = 250;
 
-    /** Hears what each look has found, on the watch's own thread. */
+    /** Receives each probe result on the watch thread. */
     interface Seen {
         /**
-         * @param here what the node's process said of itself, if it answered
+         * @param here the status that the node process reported, if it responded
          */
         void look(ConnectResult node, ConnectResult replicas, Optional<Lifeline.Here> here);
 
@@ -44,10 +44,7 @@ final class LifelineWatch {
     private final Seen seen;
     private volatile boolean over;
 
-    /**
-     * The last answer that was not the server's, so that it is logged once. Only the watch's thread
-     * uses it.
-     */
+    /** The last unexpected reply, kept so it is logged once. Only the watch thread uses this. */
     private String stranger = "";
 
     private LifelineWatch(
@@ -62,8 +59,8 @@ final class LifelineWatch {
     }
 
     /**
-     * @param removed the UID of this server as a member, if the cluster has removed it
-     * @return ends the watch
+     * @param removed the server's member UID, if the cluster has removed it
+     * @return a callback that stops the watch
      */
     static Runnable start(
             NodeDirectory.Node server,
@@ -89,7 +86,7 @@ final class LifelineWatch {
         }
     }
 
-    /** Looks again and again until the connection breaks or an answer does not come in time. */
+    /** Probes repeatedly until the connection breaks or a reply times out. */
     private void hold(Socket connection) throws IOException {
         var in = Lifeline.reader(connection);
         while (!over) {
@@ -128,7 +125,7 @@ final class LifelineWatch {
         return Optional.of(here);
     }
 
-    /** Waits until the next look is due, or until the connection breaks. */
+    /** Waits until the next probe is due or the connection breaks. */
     private static boolean staysOpen(Socket connection, BufferedReader in) throws IOException {
         connection.setSoTimeout(BETWEEN_LOOKS);
         try {
@@ -139,7 +136,7 @@ final class LifelineWatch {
     }
 
     private void lookAround(IOException broken) {
-        // Either the connection broke, or there is no way to the server: one more try tells which.
+        // One more attempt distinguishes a broken connection from an unreachable server.
         if (Refusal.is(broken) || connect(ports.node()) == ConnectResult.REFUSED) {
             refused();
         } else {
@@ -149,8 +146,8 @@ final class LifelineWatch {
     }
 
     /**
-     * Reports a dead process only if the node's cluster port refuses, too: there may be a firewall
-     * in front of the lifeline alone.
+     * Reports a dead process only if the node's cluster port also refuses connections, because a
+     * firewall may be blocking just the liveness port.
      */
     private void refused() {
         if (connect(server.port()) == ConnectResult.REFUSED) {

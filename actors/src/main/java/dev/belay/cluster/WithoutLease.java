@@ -6,8 +6,9 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Finds servers that answer and get no lease, though there is a quorum. What they run stands still,
- * and would do so for good: after a while such a server counts as lost, like one that is silent.
+ * Detects servers that respond but cannot get a lease even though the cluster has quorum. Their VMs
+ * would stay paused indefinitely, so after a timeout they are treated as failed, like unresponsive
+ * servers.
  */
 final class WithoutLease {
     private final Duration patience;
@@ -18,8 +19,8 @@ final class WithoutLease {
     }
 
     /**
-     * @param without whether the server answers and has no lease, though it could have one
-     * @param now on the looker's own clock
+     * @param without whether the server is responding and eligible for a lease, but has none
+     * @param now the observer's monotonic time
      */
     void see(ServerName server, boolean without, Duration now) {
         if (without) {

@@ -1,4 +1,6 @@
-/** Membership, arbiter placement, lease and journal ports. */
+/**
+ * Membership, failure detection, coordinator placement, leases, and interfaces to the cluster log.
+ */
 @NullMarked
 package dev.belay.cluster;
 

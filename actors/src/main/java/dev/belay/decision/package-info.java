@@ -1,6 +1,6 @@
 /**
- * The pure cores: what happened goes in, events and actions come out. JDK only; no clock, no dice,
- * no I/O. Here are the words that all of them share.
+ * Pure decision logic: inputs go in, events and actions come out. Depends only on the JDK and uses
+ * no clock, randomness or I/O. This package holds the types that its subpackages share.
  */
 @NullMarked
 package dev.belay.decision;

@@ -27,15 +27,16 @@ import org.apache.pekko.persistence.typed.javadsl.RetentionCriteria;
 import org.apache.pekko.persistence.typed.javadsl.SignalHandler;
 
 /**
- * Runs a pure core: stores the events that it decides, then hands its actions out. No rule lives
- * here. What survives a crash is the journal; whatever was on its way is sent again from the state.
- * A write that fails or is refused stops the entity, and it replays.
+ * Event-sourced shell around a pure decision core: persists the core's events, then dispatches its
+ * actions. It contains no rules of its own. Only the cluster log survives a crash; in-flight
+ * actions are derived from the state and resent. If a write fails or is rejected, the entity stops
+ * and replays.
  *
- * @param <M> messages
- * @param <I> inputs of the core
- * @param <E> its events
- * @param <S> its states
- * @param <A> its actions
+ * @param <M> actor messages
+ * @param <I> core inputs
+ * @param <E> core events
+ * @param <S> core state
+ * @param <A> core actions
  */
 public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior<M, Object, S> {
     private static final int SNAPSHOT_EVERY = 200;
@@ -44,11 +45,11 @@ public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior
     private final TimerScheduler<M> timers;
     private final String name;
 
-    /** Who made the request that is taken up now; empty: nobody did. */
+    /** Who made the request being processed; empty for internal input. */
     private Optional<Asked> asked = Optional.empty();
 
     /**
-     * @param kind of entity, and the first part of its persistence id
+     * @param kind the entity type, which is the first part of the persistence ID
      */
     protected DecidingEntity(Shell<M> shell, String kind, String id) {
         super(PersistenceId.of(kind, id), again());
@@ -57,10 +58,10 @@ public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior
         this.name = kind + " " + id;
     }
 
-    /** What an entity gets from where it runs. */
+    /** The actor facilities that an entity needs. */
     public record Shell<M>(ActorContext<M> context, TimerScheduler<M> timers) {}
 
-    /** The entity, restarted with pauses whenever it fails. */
+    /** Wraps the entity so that it restarts with backoff on failure. */
     protected static <M> Behavior<M> supervised(Function<Shell<M>, Behavior<M>> entity) {
         return Behaviors.<M>supervise(
                         Behaviors.setup(context ->
@@ -74,7 +75,7 @@ public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior
                 Duration.ofMillis(100), Duration.ofSeconds(2), 0.2);
     }
 
-    // ---- what the core and its surroundings say
+    // ---- hooks for subclasses
 
     protected abstract Decision<E, A> decide(S state, I input);
 
@@ -86,35 +87,33 @@ public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior
 
     protected abstract Effect<Object, S> onMessage(S state, M message);
 
-    /** Called when the entity has replayed its history, before anything else happens. */
+    /** Called after replay, before any message is handled. */
     protected void recovered(S state) {}
 
-    /** Called with each new state, as soon as it is stored. */
+    /** Called with each new state once it is persisted. */
     protected void stored(S state) {}
 
-    /**
-     * A value as it stands in the log, for people: without parts that are long and stand elsewhere.
-     */
+    /** Formats a value for logging, omitting long parts that are available elsewhere. */
     protected String brief(Object value) {
         return value.toString();
     }
 
     /**
-     * Called when actions were handed out whose events are stored.
+     * Called after events are persisted and their actions dispatched.
      *
-     * @param took how long it took since their input was taken up
+     * @param took the time since processing of the input began
      */
     protected void sent(List<A> actions, Duration took) {}
 
-    /** Called when this instance ends: another one begins from the journal, here or elsewhere. */
+    /** Called when this instance stops. Its successor replays the cluster log, on any node. */
     protected void stopping() {}
 
-    /** Whether this input is so frequent that the log leaves it out when nothing comes of it. */
+    /** Whether this input is too frequent to log when it is ignored. */
     protected boolean isRoutine(I input) {
         return false;
     }
 
-    // ---- the same for all
+    // ---- shared behavior
 
     @Override
     public final CommandHandler<M, Object, S> commandHandler() {
@@ -126,7 +125,7 @@ public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior
         return (state, event) -> event instanceof Asked ? state : apply(state, own(event));
     }
 
-    @SuppressWarnings("unchecked") // An entity stores nothing else.
+    @SuppressWarnings("unchecked") // An entity persists no other event type.
     private E own(Object event) {
         return (E) event;
     }
@@ -153,11 +152,11 @@ public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior
     }
 
     /**
-     * Replays if another instance of this entity has stored something, as this one is out of date
-     * then. Mostly its next write would be refused, and it would replay for that; but one that
-     * waits for nothing would never write, and never know.
+     * Replays if another instance of this entity has persisted events, leaving this one stale.
+     * Normally a rejected write triggers the replay, but an idle entity never writes and would
+     * never notice.
      *
-     * @param newest event of this entity that the node has read
+     * @param newest the sequence number of this entity's latest event that the node has read
      */
     protected final void replayIfBehind(long newest) {
         long own = lastSequenceNumber(context);
@@ -173,10 +172,10 @@ public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior
     }
 
     /**
-     * Takes up a request, and stores who made it in one go with the events that come of it.
+     * Processes a request and persists its author atomically with the resulting events.
      *
-     * @param somebody empty: Belay itself made it
-     * @param request is taken up before this returns
+     * @param somebody the author; empty for Belay's own requests
+     * @param request evaluated before this method returns
      */
     protected final Effect<Object, S> onBehalfOf(
             Optional<Asked> somebody, Supplier<Effect<Object, S>> request) {
@@ -216,8 +215,8 @@ public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior
     }
 
     /**
-     * Takes up several inputs, and stores all that they bring about in one go. Otherwise the last
-     * of many that come at once would wait for a write of each of the others.
+     * Processes several inputs and persists all their events in one write. Otherwise the last input
+     * of a burst would wait for one write per earlier input.
      */
     protected final Effect<Object, S> runAll(S state, List<I> inputs) {
         long heard = System.nanoTime();
@@ -244,8 +243,8 @@ public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior
     }
 
     /**
-     * @param heard when the input was taken up, on System.nanoTime
-     * @param last runs after all else, even if that fails
+     * @param heard when processing of the input began, from System.nanoTime
+     * @param last runs after everything else, even on failure
      */
     private Effect<Object, S> store(
             List<E> events, List<A> actions, long heard, Consumer<S> then, Runnable last) {
@@ -278,8 +277,8 @@ public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior
     }
 
     /**
-     * Called when all is under way, as somebody may wait for that. The journal logs events that it
-     * could not store.
+     * Runs after the actions are dispatched, so that logging does not delay them. The journal
+     * itself logs events that it could not persist.
      */
     private void log(S before, I input, List<E> events) {
         if (!events.isEmpty()) {
@@ -294,8 +293,8 @@ public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior
     }
 
     /**
-     * Sends {@code message} to itself after {@code delay}. Repeats of the same action while its
-     * timer runs do not set the timer back. The timer is monotonic, and gone with the process.
+     * Sends {@code message} to this entity after {@code delay}. Repeating the action does not reset
+     * a running timer. The timer is monotonic and does not survive a restart.
      */
     protected final void once(A action, Duration delay, M message) {
         if (!timers.isTimerActive(action)) {

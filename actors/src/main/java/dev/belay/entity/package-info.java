@@ -1,4 +1,4 @@
-/** What every event-sourced entity does around its decisions. */
+/** The event-sourcing shell shared by all entities. */
 @NullMarked
 package dev.belay.entity;
 

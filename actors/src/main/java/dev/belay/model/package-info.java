@@ -1,7 +1,4 @@
-/**
- * Plain values that every part speaks: names, epochs, specs, levels. No behaviour beyond
- * validation.
- */
+/** Shared value types: names, epochs, specs and levels. No behavior beyond validation. */
 @NullMarked
 package dev.belay.model;
 

@@ -1,4 +1,4 @@
-/** What runs a replica: the Hypervisor port and the actor that drives it. */
+/** Runs VM instances: the Hypervisor interface and the actor that drives it. */
 @NullMarked
 package dev.belay.replica;
 

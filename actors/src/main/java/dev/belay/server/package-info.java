@@ -1,4 +1,4 @@
-/** The server's entity and the actor on each server that carries orders out. */
+/** The server entity, and the actors that execute orders on each server. */
 @NullMarked
 package dev.belay.server;
 

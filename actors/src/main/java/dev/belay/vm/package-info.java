@@ -1,4 +1,4 @@
-/** The VM's entity: the event-sourced shell around the VM's decisions. */
+/** The VM entity: the event-sourced shell around the VM's decision logic. */
 @NullMarked
 package dev.belay.vm;
 

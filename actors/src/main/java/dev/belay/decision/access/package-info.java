@@ -1,4 +1,4 @@
-/** Accounts and tokens say who may ask the cluster for what; here they are plain values. */
+/** Pure access control logic: accounts, tokens and roles. */
 @NullMarked
 package dev.belay.decision.access;
 

@@ -1,4 +1,4 @@
-/** What holds for the cluster as a whole, and what the deciding node knows of its servers. */
+/** Pure logic for cluster-wide state, and the coordinator's view of the servers. */
 @NullMarked
 package dev.belay.decision.cluster;
 

@@ -1,4 +1,4 @@
-/** What people are told of the whole cluster: how it is, what to do, and what would be if. */
+/** The operator's view of the cluster: status, problems, alerts, predictions and drills. */
 @NullMarked
 package dev.belay.decision.overview;
 

@@ -24,7 +24,7 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * The life of one VM's replicas on one server, as plain values.
+ * Pure state machine for one VM's instances on one server.
  *
  * <pre>
  *               +------ StartFailed ----> ClearingUp --StopDone--> Ended (tells ReplicaStartFailed)
@@ -34,10 +34,11 @@ import java.util.function.Function;
  *     +------- Stop -----+------ Stop ------+--> InStop ----+  +-- Start of a newer right --> InStart
  * </pre>
  *
- * <p>Invariants: an epoch is begun here once at most, over restarts of the process too: the floor
- * is on disk before the hypervisor hears of it (safety.md 19). "It does not run" is told only when
- * nothing of it runs and the floor says that nothing of it will (safety.md 6). What a running one
- * does with one on another server: {@link ReplicaErrands}.
+ * <p>Invariants: an epoch starts at most once on a server, even across node restarts, because the
+ * epoch floor is persisted before the hypervisor is called (safety.md 19). An instance is reported
+ * as not running only when all its processes have exited and the floor prevents it from starting
+ * again (safety.md 6). See {@link ReplicaErrands} for how a running instance works with its partner
+ * on another server.
  */
 public final class ReplicaLife {
     private ReplicaLife() {}
@@ -99,7 +100,7 @@ public final class ReplicaLife {
         };
     }
 
-    /** The entity repeats each order until it is answered: one that comes twice does no harm. */
+    /** Orders are idempotent, because the entity resends each one until it gets a reply. */
     private static Turn<ReplicaState, ReplicaCommand> ordered(
             ReplicaState state, ReplicaContext now, VmAction.Order order) {
         var right = order.right();
@@ -135,13 +136,13 @@ public final class ReplicaLife {
                             state,
                             right,
                             _ -> Turn.of(state, new ReplicaCommand.PutIn(right, drives)));
-            // Whether the two are in lockstep the hypervisor knows, and HandOver is said anyway.
+            // The hypervisor checks for lockstep, and HandOver is sent either way.
             case VmAction.PassCheckpoint(_, var secondary, var asked) ->
                     Turn.of(state, new ReplicaCommand.PassCheckpoint(right, secondary, asked));
         };
     }
 
-    /** Does nothing for a replica that does not run: the entity asks, and hears of its end. */
+    /** Does nothing unless the instance is running. The entity learns of an exit by polling. */
     private static Turn<ReplicaState, ReplicaCommand> ifRuns(
             ReplicaState state,
             RunRight right,
@@ -154,7 +155,7 @@ public final class ReplicaLife {
     // ---- start
 
     /**
-     * @param first what begins it
+     * @param first the command that starts the instance
      */
     private static Turn<ReplicaState, ReplicaCommand> start(
             ReplicaState state, ReplicaContext now, RunRight right, ReplicaCommand first) {
@@ -167,7 +168,7 @@ public final class ReplicaLife {
                             new Tell(new VmInput.ReplicaStarted(right, s.detail(), List.of())));
             case ClearingUp s when s.right().equals(right) -> clearUpAgain(state, s);
             case Ended s when s.right().equals(right) -> Turn.of(state, new Tell(s.news()));
-            // Only once its end has been seen: a QEMU that is being killed still runs.
+            // Only after the exit was observed: a QEMU process being killed is still running.
             case Nothing _, Ended _ when !right.epoch().isAfter(state.floor()) ->
                     Turn.of(
                             state,
@@ -181,7 +182,7 @@ public final class ReplicaLife {
             case Nothing _, Runs _, Ended _, InStop _, ClearingUp _
                     when !right.epoch().isAfter(state.floor()) ->
                     Turn.of(state);
-            // One thing at a time: the entity repeats its order until it is answered.
+            // One operation at a time. The entity resends its order until it gets a reply.
             case InStart _ -> Turn.of(state);
             case InStop s when s.inHand() -> Turn.of(state);
             case ClearingUp s when s.inHand() -> Turn.of(state);
@@ -256,7 +257,7 @@ public final class ReplicaLife {
                         new Tell(new VmInput.SecondaryReady(right, prepared.at()))));
     }
 
-    /** Adds the stop that came during the start. */
+    /** Applies a stop order that arrived during startup. */
     private static Turn<ReplicaState, ReplicaCommand> then(
             ReplicaState before, Turn<ReplicaState, ReplicaCommand> turn) {
         if (!(before.standing() instanceof InStart(_, var stop)) || stop.isEmpty()) {
@@ -268,7 +269,7 @@ public final class ReplicaLife {
         return new Turn<>(more.state(), commands);
     }
 
-    /** "Could not be started" says that nothing of it runs, so that is made true first. */
+    /** Reporting a failed start promises that nothing is running, so kill any leftovers first. */
     private static Turn<ReplicaState, ReplicaCommand> clearUp(
             ReplicaState state, ReplicaInput.StartFailed failed) {
         var right = failed.right();
@@ -298,7 +299,7 @@ public final class ReplicaLife {
                             state,
                             right,
                             state.standing(new InStart(s.right(), Optional.of(order))));
-            // A newer right starts: starting it ends the older ones first.
+            // A newer epoch is starting, which stops all older ones first.
             case InStart _ -> Turn.of(state);
             case ClearingUp s when !right.epoch().isAfter(s.right().epoch()) ->
                     clearUpAgain(state, s);
@@ -323,8 +324,8 @@ public final class ReplicaLife {
     }
 
     /**
-     * Refuses epochs up to this one from now on. A higher floor is on disk before anything else is
-     * done.
+     * Rejects this epoch and older ones from now on. A raised floor is persisted before any other
+     * command runs.
      */
     private static Turn<ReplicaState, ReplicaCommand> refusing(
             ReplicaState before, RunRight right, ReplicaState after, ReplicaCommand... commands) {
@@ -353,10 +354,10 @@ public final class ReplicaLife {
             }
             case ClearingUp s when !s.right().epoch().isAfter(right.epoch()) ->
                     Turn.of(state.standing(new Ended(s.right(), s.news())), new Tell(s.news()));
-            // Of something that was begun after it nothing is known yet.
+            // The stop says nothing about an instance that was started after it.
             case InStart s when !s.right().epoch().isAfter(right.epoch()) -> Turn.of(state);
             case Runs s when !s.right().epoch().isAfter(right.epoch()) -> Turn.of(state);
-            // An older right than the one that matters here.
+            // The stop was for an epoch older than the current one.
             case Nothing _, InStart _, Runs _, InStop _, ClearingUp _, Ended _
                     when !right.epoch().isAfter(state.floor()) ->
                     Turn.of(
@@ -377,17 +378,17 @@ public final class ReplicaLife {
         };
     }
 
-    // ---- what is found and what happens
+    // ---- discovery and events
 
     /**
-     * @param lockstep with whom it is in lockstep, as the journal says
+     * @param lockstep the lockstep partner according to the cluster log
      */
     private static Turn<ReplicaState, ReplicaCommand> confirm(
             ReplicaState state, ReplicaContext now, RunRight right, Optional<RunRight> lockstep) {
         return switch (state.standing()) {
             case Runs s when s.right().equals(right) && now.runs() ->
                     runsStill(state, s, now, lockstep);
-            // Its end may have been told before anybody listened: around an adoption, say.
+            // The exit notification may have been missed, for example during adoption.
             case Runs s when s.right().equals(right) ->
                     ended(state, right, Cause.DIED, "exit status unknown");
             case InStart s when s.right().equals(right) -> Turn.of(state);
@@ -396,7 +397,7 @@ public final class ReplicaLife {
             case ClearingUp s when !right.epoch().isAfter(s.right().epoch()) ->
                     clearUpAgain(state, s);
             case Ended s when s.right().equals(right) -> Turn.of(state, new Tell(s.news()));
-            // An older one may still be ended by the start of the newer.
+            // The newer epoch's start may still be stopping the older instance.
             case InStart s when s.right().epoch().isAfter(right.epoch()) -> Turn.of(state);
             case Nothing _, InStart _, Runs _, InStop _, ClearingUp _, Ended _ ->
                     refusing(

@@ -1,4 +1,4 @@
-/** What one server does with a VM's orders, and how two halves hear each other. */
+/** How a server executes a VM's orders, and how a primary and its secondary monitor each other. */
 @NullMarked
 package dev.belay.decision.replica;
 

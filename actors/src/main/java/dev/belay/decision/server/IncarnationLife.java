@@ -14,7 +14,7 @@ import dev.belay.decision.server.IncarnationState.Serving;
 import dev.belay.model.Incarnation;
 
 /**
- * How a server's node holds its incarnation, as plain values.
+ * Pure state machine for how a server's node acquires and holds its incarnation.
  *
  * <pre>
  *  Adopting --Adopted--> Asking --Welcome--> Serving
@@ -26,10 +26,11 @@ import dev.belay.model.Incarnation;
  *  Serving --Leave--> Leaving --AllShutDown--> Ending --CleanDone--> Left
  * </pre>
  *
- * <p>Invariants: an incarnation that was declared clean is never served again, over restarts of the
- * process too: that is on disk before it is said. Nor is one of an earlier boot: a welcome to it is
- * late, and whoever takes it believes to be in while the journal waits for the next one. Orders to
- * start are taken only for the incarnation that is held (safety.md 1, 11).
+ * <p>Invariants: an incarnation that was declared clean is never reused, even across node restarts,
+ * because the declaration is persisted before it is sent. Neither is an incarnation from an earlier
+ * boot: a node that accepted such a stale welcome would consider itself admitted while the cluster
+ * log waits for its next incarnation. Start orders are accepted only for the current incarnation
+ * (safety.md 1, 11).
  */
 public final class IncarnationLife {
     private IncarnationLife() {}
@@ -51,9 +52,9 @@ public final class IncarnationLife {
     }
 
     /**
-     * Whether a VM's replica gets this order. What ends a replica is always taken, once it is known
-     * what runs; anything else only for the incarnation that is held, and not when it is about to
-     * end.
+     * Whether to pass this order on to the VM's instance. Stop orders are always accepted once the
+     * node knows what is running. Other orders require the current incarnation, and are dropped
+     * when it is about to end.
      */
     public static boolean takes(IncarnationState state, VmAction.Order order) {
         boolean stops = order instanceof VmAction.StopReplica;
@@ -67,7 +68,7 @@ public final class IncarnationLife {
         };
     }
 
-    /** The last word comes after the last VM has ended. */
+    /** The server announces its departure only after its last VM has stopped. */
     private static Turn<IncarnationState, IncarnationCommand> leave(IncarnationState state) {
         return switch (state) {
             case Serving(var held) ->
@@ -95,7 +96,7 @@ public final class IncarnationLife {
         return Turn.of(new IncarnationState.Left(held), new IncarnationCommand.Farewell(held));
     }
 
-    /** The server keeps its lease while its guests power off: they take their time. */
+    /** The server keeps its lease while its guests shut down, which can take a while. */
     private static Turn<IncarnationState, IncarnationCommand> whenLeaving(
             IncarnationState.Leaving s, IncarnationInput input) {
         return switch (input) {
@@ -112,7 +113,7 @@ public final class IncarnationLife {
     private static Turn<IncarnationState, IncarnationCommand> whenEnding(
             IncarnationState.Ending s, IncarnationInput input) {
         return switch (input) {
-            // It is not known yet whether its old disks are of this cluster: the next start asks.
+            // Existing disks may belong to another cluster. The next start checks that.
             case IncarnationInput.CleanDone() when s.held().equals(Incarnation.NONE) ->
                     farewell(s.held());
             case IncarnationInput.CleanDone() -> {
@@ -126,13 +127,13 @@ public final class IncarnationLife {
         };
     }
 
-    /** Says goodbye again until the process ends, as a word may get lost. */
+    /** Resends the farewell until the process exits, because messages can be lost. */
     private static Turn<IncarnationState, IncarnationCommand> whenLeft(
             IncarnationState.Left s, IncarnationInput input) {
         return input instanceof IncarnationInput.Tick ? farewell(s.held()) : Turn.of(s);
     }
 
-    /** Ignores what it is told: that is said again once it is known what runs. */
+    /** Ignores other input until running instances are adopted. Senders retry. */
     private static Turn<IncarnationState, IncarnationCommand> whenAdopting(
             Adopting s, IncarnationInput input) {
         return switch (input) {
@@ -158,12 +159,12 @@ public final class IncarnationLife {
             Asking s, IncarnationInput input) {
         return switch (input) {
             case IncarnationInput.Tick() -> ask(s.held(), s.clean());
-            // One that comes late must not revive an incarnation that was declared clean, ...
+            // A late welcome must not revive an incarnation that was declared clean.
             case IncarnationInput.Welcome(var incarnation)
                     when s.held().isAfter(incarnation)
                             || (s.clean() && s.held().equals(incarnation)) ->
                     Turn.of(s);
-            // ... and what ran before a newer one has to be gone: that is what it was given for.
+            // A new incarnation requires that all earlier instances have been killed.
             case IncarnationInput.Welcome(var incarnation)
                     when !s.clean() && !s.held().equals(incarnation) ->
                     clean(s.held(), incarnation);
@@ -213,7 +214,7 @@ public final class IncarnationLife {
         };
     }
 
-    /** Nothing is said of what runs here, and nothing is taken, until it is all gone. */
+    /** Reports nothing and accepts no orders until all instances have been killed. */
     private static Turn<IncarnationState, IncarnationCommand> whenCleaning(
             Cleaning s, IncarnationInput input) {
         return switch (input) {
@@ -244,7 +245,7 @@ public final class IncarnationLife {
         return Turn.of(
                 new Cleaning(held, upTo, true),
                 new HoldLease(Incarnation.NONE),
-                // Only the journal asks for that, of a server that it does not know.
+                // Requested only for a server that the cluster log does not know.
                 new Clean(upTo, upTo.equals(Incarnation.NONE)));
     }
 }

@@ -10,19 +10,19 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What one node has seen of a server, and whether that makes the server lost. It weighs evidence,
- * and proves nothing: a firewall that rejects looks like a dead process. So its verdict lets Belay
- * fence, and what ran there counts as ended only with a {@link Proof}.
+ * One node's observations of a server, and the verdict on whether that server has failed. This is
+ * evidence, not proof: a firewall that rejects connections looks like a dead process. The verdict
+ * allows fencing, but the server's VMs count as stopped only once there is a {@link Proof}.
  *
- * @param everUp this node saw it as a member of the cluster
- * @param missing since when no heartbeats come from it, or it is no member; empty: they come
- * @param back when its process answered first after it had not for a while, and it was missing: it
- *     lives, and is on its way back. It may die again meanwhile, over and over
- * @param steady until when its process has answered for long, although it was missing. Such a
- *     process ends by itself to join anew, and the next one needs time to start
- * @param node the last tries to connect to the node's own process
- * @param replicas the last tries to connect to what the server runs
- * @param away the last time that it did not answer and then did again
+ * @param everUp whether this node has seen the server as a cluster member
+ * @param missing when its heartbeats stopped or it left the cluster; empty while heartbeats arrive
+ * @param back when the missing server's process first responded again after an outage. It is alive
+ *     and rejoining, but may be in a crash loop
+ * @param steady the last time the missing server's process had been responding for a long stretch.
+ *     Such a process exits in order to rejoin, and its successor needs time to start
+ * @param node the latest probes of the node process
+ * @param replicas the latest probes of the server's VM watchdogs
+ * @param away the most recent outage that has ended
  */
 public record Presence(
         boolean everUp,
@@ -32,49 +32,52 @@ public record Presence(
         Run node,
         Run replicas,
         Optional<Away> away) {
-    /** Nodes that were cut off for long connect again after two minutes at most. */
+    /** After a long partition, nodes take up to two minutes to reconnect. */
     public static final Duration TOGETHER_AGAIN = Duration.ofSeconds(150);
 
-    /** Who does not answer for a shorter time was slow, and not away. */
+    /** A shorter gap counts as a slow response, not an outage. */
     private static final Duration SLOW = Duration.ofMillis(500);
 
-    /** A process that has only just started is not yet as quick as it will be. */
+    /** Allows for slow responses from a process that has just started. */
     private static final Duration SETTLING = Duration.ofMillis(2500);
 
-    /** A process that answers for so long is not one that dies at each start. */
+    /** A process that keeps responding for this long is not in a crash loop. */
     private static final Duration STEADY = Duration.ofSeconds(10);
 
-    /** How an attempt to connect to a port ended. */
+    /** The outcome of a connection attempt. */
     public enum ConnectResult {
-        /** A process is there and did its part. */
+        /** A process accepted the connection and responded as expected. */
         ANSWERED,
-        /** The machine's kernel says that nobody listens: no such process lives. */
+        /** The remote kernel reports that no process is listening. */
         REFUSED,
-        /** Nothing in time: a dead machine, a cut cable, a hung or an overloaded process. */
+        /** Timed out: a dead machine, a broken link, or a hung or overloaded process. */
         SILENT
     }
 
     /**
-     * @param since on the looker's own clock, which never jumps
-     * @param at the same on the wall: told, never computed with
+     * @param since the observer's monotonic time
+     * @param at the same moment in wall-clock time, for display only
      */
     public record Moment(Duration since, Instant at) {}
 
-    /** The same answer, several times in a row. */
+    /** Consecutive probes with the same result. */
     public record Run(ConnectResult result, Moment first, int times) {
         Run then(ConnectResult next, Moment now) {
             return next == result ? new Run(result, first, times + 1) : new Run(next, now, 1);
         }
 
-        /** Seen, and seen again at a second look. */
+        /** Whether a second probe has confirmed the result. */
         boolean isSure(ConnectResult wanted) {
             return result == wanted && times >= 2;
         }
     }
 
-    /** Both on the looker's own clock. */
+    /** An outage, in the observer's monotonic time. */
     public record Away(Duration since, Duration until) {
-        /** While that one was lost, and so shortly ago that it, too, may be about to come back. */
+        /**
+         * Whether this outage overlapped another server's, and ended so recently that the other
+         * server may also be about to return.
+         */
         private boolean isWith(Duration lost, Duration now, Duration together) {
             var lasted = until.minus(since);
             return until.compareTo(lost) >= 0
@@ -83,11 +86,10 @@ public record Presence(
     }
 
     /**
-     * @param silent how long a server that does not answer at all is waited for, beyond the failure
-     *     detector
-     * @param refused how long connections must be refused while something of it may live: a
-     *     supervisor may bring its process back
-     * @param absent how long a server may stay out of the cluster without an answer that it lives
+     * @param silent how long to wait for an unresponsive server after the failure detector fires
+     * @param refused how long to tolerate refused connections while VMs may still be running, since
+     *     a supervisor may restart the node process
+     * @param absent how long a server may stay out of the cluster without a sign of life
      */
     public record Limits(Duration silent, Duration refused, Duration absent) {}
 
@@ -97,12 +99,12 @@ public record Presence(
         record Wait(String why) implements Verdict {}
 
         /**
-         * @param dead its process is: connections to it are refused
+         * @param dead whether the node process is dead, meaning that connections are refused
          */
         record Lost(String why, boolean dead) implements Verdict {}
     }
 
-    /** Nothing seen yet. */
+    /** The initial state, with no observations. */
     public static Presence unseen(Moment now) {
         var nothing = new Run(ConnectResult.SILENT, now, 0);
         return new Presence(
@@ -115,13 +117,13 @@ public record Presence(
                 Optional.empty());
     }
 
-    /** An earlier decider saw it go: whoever takes over need not have seen it there. */
+    /** A previous coordinator saw the server fail, so its successor need not have seen it up. */
     public Presence seenByOthers() {
         return new Presence(true, missing, back, steady, node, replicas, away);
     }
 
     /**
-     * @param come it is a member of the cluster, and its heartbeats arrive
+     * @param come whether the server is a cluster member and its heartbeats are arriving
      */
     public Presence heartbeats(boolean come, Moment now) {
         return come
@@ -163,8 +165,9 @@ public record Presence(
     }
 
     /**
-     * Tells whether the process of a missing server has answered for long. That stops counting
-     * after {@link #TOGETHER_AGAIN}, so that a server that never joins is lost in the end.
+     * Whether a missing server's process has been responding for a long stretch. This stops
+     * counting after {@link #TOGETHER_AGAIN}, so a server that never joins is eventually declared
+     * failed.
      */
     private boolean isSteady(Duration now) {
         return node.result() == ConnectResult.ANSWERED
@@ -172,7 +175,7 @@ public record Presence(
                 && missing.filter(gone -> !isOver(now, gone.since(), TOGETHER_AGAIN)).isPresent();
     }
 
-    /** The last time, the present one included if it is over by now. */
+    /** The most recent outage, including the current one if it has just ended. */
     private Optional<Away> wasAway(Duration now) {
         return missing.filter(_ -> back.isPresent() || node.result() != ConnectResult.ANSWERED)
                 .map(since -> new Away(since.since(), back.orElse(now)))
@@ -180,7 +183,7 @@ public record Presence(
     }
 
     /**
-     * @param hasVms the journal knows of VMs there; without, there is nothing to hurry for
+     * @param hasVms whether the cluster log lists VMs on the server; without any, there is no hurry
      */
     public Verdict judge(Duration now, boolean hasVms, Limits limits) {
         if (everUp && hasVms && isEmptied()) {
@@ -193,7 +196,7 @@ public record Presence(
         var absent = later(back.orElse(gone), steady.orElse(gone));
         var same = later(gone, node.first().since());
         return switch (node.result()) {
-            // What runs there has its lease: who has none is lost sooner, for that.
+            // Its VMs still have a lease. WithoutLease detects a server without one sooner.
             case ANSWERED ->
                     verdict(
                             isOver(now, same, TOGETHER_AGAIN),
@@ -224,8 +227,7 @@ public record Presence(
     }
 
     /**
-     * Since when this server counts among those that do not answer (safety.md 16); empty: it does
-     * not.
+     * When this server started counting as unresponsive (safety.md 16), or empty if it does not.
      */
     public Optional<Duration> missedSince() {
         if (missing.isPresent() && node.result() != ConnectResult.ANSWERED) {
@@ -235,11 +237,12 @@ public record Presence(
     }
 
     /**
-     * Whether it went at about the same time as one that is still lost. Who has just come back did,
-     * too: a network that is mended does not bring all of them back in one moment.
+     * Whether this server disappeared at about the same time as another that is still down. A
+     * server that has just returned also counts, because servers do not all reconnect at the same
+     * moment after a network failure.
      *
-     * @param lost since when that one does not answer
-     * @param together how far apart they may have gone, and may come back
+     * @param lost when the other server stopped responding
+     * @param together the maximum gap between their disappearances, and between their returns
      */
     boolean vanishedWith(Duration lost, Duration now, Duration together) {
         var last = back.isPresent() ? wasAway(now) : away;
@@ -249,7 +252,7 @@ public record Presence(
                 .isPresent();
     }
 
-    /** Neither the node's process nor anything that it started is there. */
+    /** Whether the node process and everything it started are gone. */
     private boolean isEmptied() {
         return node.isSure(ConnectResult.REFUSED) && replicas.isSure(ConnectResult.REFUSED);
     }
@@ -262,14 +265,14 @@ public record Presence(
         return a.compareTo(b) > 0 ? a : b;
     }
 
-    /** How long nothing at all has been heard of it: its silence is noticed before it is missed. */
+    /** How long the server has been silent. Probes notice this before the failure detector. */
     public Duration silentFor(Duration now) {
         return missing.isPresent() && node.result() == ConnectResult.SILENT
                 ? now.minus(node.first().since())
                 : Duration.ZERO;
     }
 
-    /** What was seen, in words, for the report. */
+    /** Describes the observations for the failover timeline. */
     public List<Evidence> evidence(ServerName server, String where) {
         var seen = new ArrayList<Evidence>();
         missing.ifPresent(moment ->

@@ -16,12 +16,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A server that does not answer, while its lease is waited out. Nobody gets what it has before that
- * is over, so one that is heard again goes on as if nothing had been; and one that is fenced was
- * silent for as long as its lease lasts.
+ * Handles a suspect server: one that is not responding and whose lease has yet to expire. Its VMs
+ * are not reassigned until then, so a server that responds in time simply continues, and a fenced
+ * server has been silent for a full lease duration.
  *
- * <p>Each doubt has a number: the lease may have been renewed between two of them, so that what was
- * waited out for the first proves nothing in the second (safety.md 13).
+ * <p>Suspicions are numbered. The lease may have been renewed between two of them, so the wait for
+ * the first proves nothing about the second (safety.md 13).
  */
 final class ServerDoubt {
     private ServerDoubt() {}
@@ -42,7 +42,7 @@ final class ServerDoubt {
     static Decision<ServerEvent, ServerAction> decide(Doubted s, Instant at, ServerInput input) {
         var server = s.server();
         return switch (input) {
-            // It may have been held up on its way, and its server dead since.
+            // The join may have been delayed, and the server may have failed since.
             case ServerInput.Join join when isAgain(s, join) ->
                     new Ignored<>("the coordinator has not seen the server return");
             case ServerInput.Join join ->
@@ -98,9 +98,7 @@ final class ServerDoubt {
         return lost.armed() && !ServerCalm.isMass(lost) && !lost.inVain();
     }
 
-    /**
-     * That it was away for a moment counts as a loss: else one that comes and goes is never seen.
-     */
+    /** A brief outage counts as a failure. Otherwise a flapping server would go unnoticed. */
     private static Decision<ServerEvent, ServerAction> heard(Doubted s, Instant at) {
         var events = new ArrayList<ServerEvent>();
         var actions = new ArrayList<ServerAction>();
@@ -117,7 +115,7 @@ final class ServerDoubt {
         return new Accepted<>(events, actions);
     }
 
-    /** It may get leases again, and is told so by the next one. */
+    /** Ends the suspicion without fencing. The server finds out from its next lease renewal. */
     private static Decision<ServerEvent, ServerAction> letBe(
             Doubted s, Instant at, ServerInput.Lost lost) {
         return ServerCalm.isMass(lost) && lost.armed()
@@ -134,8 +132,8 @@ final class ServerDoubt {
     }
 
     /**
-     * It lives on and does not join again, so from now on it has to be well for long enough. What
-     * was up during the doubt did not count.
+     * Restarts the quarantine cool-down here, because the server keeps running and will not rejoin.
+     * A cool-down that expired during the suspicion was ignored.
      */
     private static List<ServerAction> coolDown(Doubted s, boolean quarantined) {
         return quarantined
@@ -147,7 +145,7 @@ final class ServerDoubt {
         return new DoubtEnded(at, s.server().name(), s.server().incarnation(), why);
     }
 
-    /** It had no lease while it was waited for: fenced and proved in one step. */
+    /** No lease was granted during the wait, so fencing and its confirmation are one step. */
     private static Decision<ServerEvent, ServerAction> fence(
             Doubted s, Instant at, String detail, ServerInput.Lost look) {
         var lost = ServerLife.lose(s.live(), at, look.evidence());

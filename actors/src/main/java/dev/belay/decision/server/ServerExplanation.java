@@ -33,7 +33,7 @@ public final class ServerExplanation {
             case MEMORY -> "the memory at " + part.name() + state;
             case TEMPERATURE -> part.name() + " is overheating";
             case DRIVE -> "drive " + part.name() + state;
-            case PRESSURE -> "there is not enough " + part.name();
+            case PRESSURE -> part.name() + " pressure is too high";
         };
     }
 

@@ -28,7 +28,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The life of one server, as plain values.
+ * Pure state machine for one server's lifecycle.
  *
  * <pre>
  *                    +----Heard---- Doubted -------------LeaseWaited--------------+
@@ -41,13 +41,14 @@ import java.util.Optional;
  *  Fenced --Join of the incarnation that an agent saw off--> Fencing
  * </pre>
  *
- * <p>Invariant: an incarnation is succeeded only when it is known that nothing of it runs any more.
+ * <p>Invariant: a new incarnation starts only after everything that the previous one ran is known
+ * to have stopped.
  */
 public final class ServerLife {
     private ServerLife() {}
 
     /**
-     * @param at wall time, stored with the events and never computed with
+     * @param at wall-clock time, stored with the events but never used in decisions
      */
     public static Decision<ServerEvent, ServerAction> decide(
             ServerName name, ServerState state, Instant at, ServerInput input) {
@@ -63,8 +64,8 @@ public final class ServerLife {
     private static Decision<ServerEvent, ServerAction> whenUnknown(
             ServerName name, Instant at, ServerInput input) {
         return switch (input) {
-            // A node that knows of no journal may still run what an earlier life left: it cleans
-            // first.
+            // A node that is new to the cluster log may have leftover instances, so it must clean
+            // up first.
             case ServerInput.Join join
                     when !join.clean() || !join.holding().equals(Incarnation.NONE) ->
                     tell(new ServerAction.TellClean(name, Incarnation.NONE, true));
@@ -94,8 +95,8 @@ public final class ServerLife {
             Live s, Instant at, ServerInput input) {
         var server = s.server();
         return switch (input) {
-            // A join of the boot before, held up on its way, may have got it this incarnation: it
-            // lives in that boot alone, is welcome to nobody then, and is succeeded.
+            // A delayed join from the previous boot may have been granted this incarnation. It is
+            // valid only for that boot, so no process accepts it and it is replaced.
             case ServerInput.Join join
                     when join.holding().equals(server.incarnation())
                             && join.bootId().equals(server.bootId())
@@ -105,7 +106,7 @@ public final class ServerLife {
                     ServerAdmission.next(at, s, join, ServerReservations.vms(s));
             case ServerInput.Lost lost when !lost.incarnation().equals(server.incarnation()) ->
                     ignored("not about the current incarnation " + server.incarnation());
-            // It may be back before its lease runs out; whatever comes of it has to wait anyway.
+            // The server may return before its lease expires, and failover has to wait anyway.
             case ServerInput.Lost lost when !lost.armed() ->
                     ignored("not fenced because automatic failover is disarmed");
             case ServerInput.Lost lost when ServerCalm.isMass(lost) ->
@@ -165,14 +166,14 @@ public final class ServerLife {
         actions.add(ServerAction.AwaitLease.of(server, ServerAction.AwaitLease.FENCED));
         callAgent(actions, s, ServerReservations.vms(s));
         tellLost(actions, server, ServerReservations.vms(s), evidence);
-        // Somebody works on it: that it goes away says nothing about it.
+        // Outages are expected in maintenance mode and do not count toward quarantine.
         if (s.maintenance().isEmpty()) {
             ServerCalm.count(s.losses(), at, events, actions);
         }
         return new Accepted<>(events, actions);
     }
 
-    /** It has ended all that it ran: no loss, and nothing to wait for. */
+    /** A clean shutdown has stopped all VMs, so it is not a failure and needs no lease wait. */
     static Decision<ServerEvent, ServerAction> leave(
             Live s, Instant at, ServerInput.Leaves leaves) {
         var server = s.server();
@@ -191,8 +192,8 @@ public final class ServerLife {
     }
 
     /**
-     * Nobody waits for the end of what an empty server runs, and whoever works on it does not want
-     * it switched off meanwhile.
+     * Skips the fence agent for an evacuated server in maintenance mode: no VM is waiting for it,
+     * and the operator does not want it powered off.
      */
     private static void callAgent(List<ServerAction> actions, Known s, List<VmName> vms) {
         if (s.maintenance().isEmpty() || !vms.isEmpty()) {
@@ -266,7 +267,7 @@ public final class ServerLife {
             case ServerInput.Heard _ -> ignored("already fenced");
             case ServerInput.Leaves _ -> ignored("already fenced");
             case ServerInput.LeaseWaited _ -> ignored("fencing already confirmed");
-            // It says more than the lease did: of one of two in lockstep that proves nothing.
+            // Stronger than lease expiry, which proves nothing about an instance in lockstep.
             case ServerInput.AgentAnswered(var incarnation, var off, var detail)
                     when off
                             && incarnation.equals(server.incarnation())
@@ -309,9 +310,9 @@ public final class ServerLife {
     }
 
     /**
-     * A fence agent or a person confirmed that it is off, and yet it speaks (safety.md 15). What is
-     * on its way for long looks the same; it costs the wait for the lease, and only those VMs that
-     * have not started yet.
+     * Whether a server that a fence agent or an operator confirmed as off has sent a message
+     * (safety.md 15). A long-delayed message looks the same, but only costs a lease wait, and only
+     * for VMs that have not restarted yet.
      */
     private static boolean voids(Fenced s, ServerInput.Join join) {
         boolean told =
@@ -343,12 +344,12 @@ public final class ServerLife {
     }
 
     /**
-     * @param news what to tell about the newest incarnation; empty while it is live
+     * @param news the report on the latest incarnation; empty while it is live
      */
     static Decision<ServerEvent, ServerAction> standing(
             Server server, Instant at, ServerInput.AskStanding ask, Optional<VmInput> news) {
         if (server.incarnation().isAfter(ask.incarnation())) {
-            // Succession needed a proof, whatever it was.
+            // A newer incarnation implies that the older one was confirmed stopped.
             var proof = new Proof(Proof.Kind.CLEANED, "the server has a newer incarnation", at);
             return tell(
                     new ServerAction.TellVm(
@@ -370,7 +371,7 @@ public final class ServerLife {
         }
     }
 
-    /** What to send again after a restart, from the state alone. */
+    /** The actions to resend after a restart, derived from the state alone. */
     public static List<ServerAction> pending(ServerState state) {
         return switch (state) {
             case Unknown _ -> List.of();
@@ -383,8 +384,8 @@ public final class ServerLife {
             case Fenced s -> ServerCalm.pending(s);
             case Fencing s -> {
                 var actions = new ArrayList<>(ServerCalm.pending(s));
-                // The agent is not called again. It may have seen the server off already; without
-                // this server there was no quorum to store that, and now it is back.
+                // Do not call the agent again. It may already have powered the server off while
+                // there was no quorum to record that, and the server may now be back.
                 actions.add(ServerAction.AwaitLease.of(s.server(), ServerAction.AwaitLease.FENCED));
                 tellLost(actions, s.server(), s.vms(), s.evidence());
                 yield actions;

@@ -11,27 +11,27 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Which of the VMs that a server was told to start it starts now, and which wait: those of higher
- * priority come first, a few at a time. When many come at once, as after the loss of another
- * server, the most important one is back as if it were alone.
+ * Limits how many VMs a server starts concurrently, and starts them in priority order. When many
+ * arrive together, as after another server fails, the most important VM recovers as fast as if it
+ * were the only one.
  *
- * <p>An order that waits here is as one that is still on its way: nothing of it has begun, and
- * whoever takes it looks at everything then (safety.md 11). If it is lost, with the process say, it
- * comes again: a VM's entity repeats it until it is answered.
+ * <p>A queued order is equivalent to one still in transit: nothing has started, and all checks run
+ * when it is dequeued (safety.md 11). Losing an order, for example in a crash, is harmless because
+ * the VM's entity resends it until it gets a reply.
  *
- * @param atOnce so many are started at a time
- * @param begun the last one of each VM; it counts until it is over
- * @param waiting the next one first
+ * @param atOnce the number of concurrent starts
+ * @param begun each VM's latest start, which occupies a slot until it finishes
+ * @param waiting the queued orders, next one first
  */
 public record StartQueue(int atOnce, List<Begun> begun, List<StartReplica> waiting) {
     /**
-     * What takes longer does not wait for a processor, but for a lock on its disk, say, and must
-     * keep nobody else waiting.
+     * A start that takes longer is not CPU-bound but blocked, for example on a disk lock, and must
+     * not hold up the others.
      */
     static final Duration COUNTS = Duration.ofSeconds(2);
 
     /**
-     * @param until from then on others do not wait for it
+     * @param until when this start releases its slot
      */
     public record Begun(RunRight right, int priority, Duration until) {}
 
@@ -45,9 +45,9 @@ public record StartQueue(int atOnce, List<Begun> begun, List<StartReplica> waiti
     }
 
     /**
-     * Told to start one, perhaps again.
+     * Handles a start order, which may be a duplicate.
      *
-     * @param now on a clock that never jumps
+     * @param now monotonic time
      */
     public Turn<StartQueue, StartReplica> asked(StartReplica order, Duration now) {
         var right = order.right();
@@ -65,7 +65,7 @@ public record StartQueue(int atOnce, List<Begun> begun, List<StartReplica> waiti
             } else if (other.right().epoch().isAfter(right.epoch())) {
                 return Turn.of(this);
             } else if (other.right().equals(right) && priority(other) == priority(order)) {
-                // It keeps its place.
+                // A duplicate keeps its position.
                 place = others.size();
             }
         }
@@ -73,7 +73,7 @@ public record StartQueue(int atOnce, List<Begun> begun, List<StartReplica> waiti
         return new StartQueue(atOnce, begun, others).look(now);
     }
 
-    /** The start is over: the VM runs, could not be started, or has ended. */
+    /** Marks a start as finished: the VM is running, failed to start, or has exited. */
     public Turn<StartQueue, StartReplica> over(RunRight right, Duration now) {
         return new StartQueue(
                         atOnce,
@@ -87,7 +87,7 @@ public record StartQueue(int atOnce, List<Begun> begun, List<StartReplica> waiti
                 .look(now);
     }
 
-    /** Neither this right nor an older one of its VM is to start any more. */
+    /** Cancels the VM's starts for this epoch and older ones. */
     public Turn<StartQueue, StartReplica> withdrawn(RunRight right, Duration now) {
         return new StartQueue(
                         atOnce,
@@ -100,7 +100,7 @@ public record StartQueue(int atOnce, List<Begun> begun, List<StartReplica> waiti
         return one.vm().equals(right.vm()) && !one.epoch().isAfter(right.epoch());
     }
 
-    /** Starts those that need not wait any longer. */
+    /** Starts every queued VM for which a slot is free. */
     public Turn<StartQueue, StartReplica> look(Duration now) {
         var started = new ArrayList<>(begun);
         var left = new ArrayList<StartReplica>();
@@ -118,8 +118,8 @@ public record StartQueue(int atOnce, List<Begun> begun, List<StartReplica> waiti
     }
 
     /**
-     * Those that began before a more important one was heard of do not keep it waiting, unless that
-     * would be too much for the server.
+     * Lower-priority starts that are already in progress do not delay a more important VM, unless
+     * the server would be overloaded.
      */
     private boolean mayStart(StartReplica order, List<Begun> started, Duration now) {
         var counted = started.stream().filter(one -> one.until().compareTo(now) > 0).toList();
@@ -132,7 +132,7 @@ public record StartQueue(int atOnce, List<Begun> begun, List<StartReplica> waiti
         return order.spec().priority();
     }
 
-    /** Which place in the queue each VM has that waits, from 1. */
+    /** The 1-based queue position of each waiting VM. */
     public Map<VmName, Integer> places() {
         var places = new HashMap<VmName, Integer>();
         waiting.forEach(order -> places.put(order.right().vm(), places.size() + 1));

@@ -1,4 +1,4 @@
-/** What becomes of one server: its incarnations, its fencing, and how its node holds them. */
+/** A server's lifecycle: admission, incarnations, failure detection and fencing. */
 @NullMarked
 package dev.belay.decision.server;
 

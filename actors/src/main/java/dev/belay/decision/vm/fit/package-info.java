@@ -1,6 +1,6 @@
 /**
- * Which server can take a VM, or a second copy of it, and which VMs had better leave theirs. These
- * are questions to what is known of the servers: nothing is decided here.
+ * Placement queries: which server can host a VM or its secondary, and which VMs should migrate.
+ * They only read the cluster view and make no decisions.
  */
 @NullMarked
 package dev.belay.decision.vm.fit;

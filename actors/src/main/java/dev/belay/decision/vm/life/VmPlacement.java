@@ -20,20 +20,21 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 
-/** Where a VM goes next, when nothing of it runs. */
+/** Chooses a server for a VM that is not running anywhere. */
 final class VmPlacement {
     private VmPlacement() {}
 
     /**
-     * The next step towards what the user desires. {@code asked}: servers that refused and are left
-     * alone for now.
+     * Takes the next step toward the desired state.
+     *
+     * @param asked servers that have refused and are skipped for now
      */
     static VmSteps pursue(VmSteps steps, List<Refusal> asked) {
         return pursue(steps, asked, false);
     }
 
     /**
-     * @param insist takes room that a VM of higher priority could have had
+     * @param insist whether to take memory that a higher-priority VM could have used
      */
     static VmSteps pursue(VmSteps steps, List<Refusal> asked, boolean insist) {
         var vm = steps.vm();
@@ -80,8 +81,8 @@ final class VmPlacement {
     }
 
     /**
-     * A server in quarantine is better than none. But while another server may be back in a moment,
-     * that one is waited for.
+     * Falls back to a quarantined server, unless another eligible server is only suspect and may
+     * return shortly.
      */
     private static Optional<ServerView> lastResort(
             Vm vm, ClusterView view, List<Refusal> asked, boolean insist) {
@@ -98,7 +99,7 @@ final class VmPlacement {
                         .findFirst();
     }
 
-    /** Nothing of the VM runs, and nothing shall: it is stopped or deleted. */
+    /** Marks a VM that is neither running nor meant to run as stopped or deleted. */
     static VmSteps rest(VmSteps steps) {
         var now = steps.now();
         steps.vm()
@@ -114,7 +115,7 @@ final class VmPlacement {
                                                                 now.where(),
                                                                 "stop requested, so the VM will not restart",
                                                                 -1))))));
-        // A replica that lost is ended first, so that nothing of it is left behind.
+        // Wait for superseded instances to stop, so that deletion leaves nothing behind.
         if (steps.vm().deleting() && !steps.vm().ending().isEmpty()) {
             return steps.state() instanceof Stopped
                     ? steps
@@ -126,8 +127,8 @@ final class VmPlacement {
     }
 
     /**
-     * The one place where a VM that runs nowhere gets the right to run (safety.md 1). The journal
-     * refuses it for a server that was fenced meanwhile (3).
+     * The only place that grants the right to run to a VM that is not running (safety.md 1). The
+     * cluster log rejects the grant if the server has since been fenced (safety.md 3).
      */
     static VmSteps grant(VmSteps steps, RunRight right) {
         return steps.step(
@@ -138,8 +139,7 @@ final class VmPlacement {
     }
 
     /**
-     * The pause grows with each failure, so that a VM that can start nowhere does not fill the
-     * journal.
+     * Backs off exponentially, so a VM that cannot start anywhere does not flood the cluster log.
      */
     static Duration retryPause(Vm vm) {
         return Duration.ofSeconds(Math.min(60, 2L << Math.min(5, vm.failures())));

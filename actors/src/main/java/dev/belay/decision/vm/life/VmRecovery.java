@@ -24,17 +24,17 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What follows when a replica starts, fails or is lost. */
+/** Decides what happens when a VM instance starts, fails or loses its server. */
 public final class VmRecovery {
-    /** After so many failures in a row on one server another one is tried. */
+    /** Consecutive failures allowed on one server before trying another. */
     public static final int TRIES_HERE = 3;
 
-    /** How long a replica must run until earlier failures are forgotten. */
+    /** How long an instance must run before its failure count is reset. */
     static final Duration SETTLED = Duration.ofSeconds(60);
 
     private VmRecovery() {}
 
-    /** What an input means in every state in which something of the VM may run. */
+    /** Input handling shared by all states in which the VM may be running. */
     static Decision<VmEvent, VmAction> whileRightIsOut(
             Present s, RunRight right, Context now, VmInput input) {
         return switch (input) {
@@ -70,8 +70,9 @@ public final class VmRecovery {
     }
 
     /**
-     * Adds to the report what was measured: how long the decision took, and what the server did.
-     * That was one thing after the other, and the last had ended when this was heard at the latest.
+     * Adds the measured durations of the decision and of the server's steps to the timeline. The
+     * server's steps ran sequentially, so their timestamps are calculated backward from the arrival
+     * of its report.
      */
     static VmSteps timed(VmSteps steps, RunRight right, List<Timing> timings) {
         var at = steps.now().at().minusMillis(timings.stream().mapToLong(Timing::tookMs).sum());
@@ -88,7 +89,7 @@ public final class VmRecovery {
         var why = failure.why();
         steps.step("failed to start on " + right.server() + ": " + why)
                 .add(end(steps, right, why, true, failure.neverRan()));
-        // A VM that fails on every server would do so again at once, over and over.
+        // Back off eventually, or a VM that fails on every server would retry in a tight loop.
         return failure.elsewhere() && steps.vm().failures() <= TRIES_HERE
                 ? leave(steps, right, why)
                 : pause(steps, right);
@@ -102,7 +103,7 @@ public final class VmRecovery {
                 : new VmEvent.ReplicaEnded(at, right, why, failed);
     }
 
-    /** A replica ended, and the server that ran it says so: nothing has to be proved. */
+    /** Handles an exit reported by the instance's own server, so no fencing is needed. */
     static VmSteps died(VmSteps steps, RunRight right, Cause cause, String detail) {
         var now = steps.now();
         if (cause == Cause.POWERED_OFF) {
@@ -130,9 +131,7 @@ public final class VmRecovery {
         return steps.vm().failures() <= 1 ? here(steps, right) : pause(steps, right);
     }
 
-    /**
-     * The replica is of no use any more although its process lives: end it first, then start again.
-     */
+    /** Kills an instance that is alive but unusable, so that the VM can restart. */
     static VmSteps stopToRestart(VmSteps steps, RunRight right, String why, boolean elsewhere) {
         var now = steps.now();
         begin(steps, right, why, false);
@@ -141,7 +140,7 @@ public final class VmRecovery {
                 .act(new VmAction.StopReplica(right, true));
     }
 
-    /** The replica is to end as its guest likes, and the VM to start on another server. */
+    /** Shuts the guest down gracefully, so that the VM can restart on another server. */
     static VmSteps restartElsewhere(VmSteps steps, RunRight right, String why) {
         beginPlanned(steps, right, why);
         return steps.add(new VmEvent.StopBegan(steps.now().at(), right, false, true, why))
@@ -167,7 +166,7 @@ public final class VmRecovery {
         return steps.vm().failures() <= 1 ? here(steps, right) : pause(steps, right);
     }
 
-    /** The journal refuses the server's incarnation; what runs there is unknown until proved. */
+    /** The server's incarnation is fenced, but the VM may be running until that is confirmed. */
     static VmSteps lost(VmSteps steps, RunRight right, List<Evidence> evidence) {
         begin(steps, right, "server " + right.server() + " is down", true);
         shutMirrorOut(steps);
@@ -191,8 +190,8 @@ public final class VmRecovery {
     }
 
     /**
-     * After a pause the VM starts on the same server again, or on another one if it failed there
-     * too often.
+     * After a backoff, restarts the VM on the same server, or on another if it failed there too
+     * often.
      */
     static VmSteps again(VmSteps steps, BackingOff state) {
         var last = state.last();
@@ -211,8 +210,8 @@ public final class VmRecovery {
     }
 
     /**
-     * Starts the VM on the same server again, unless it is known that the journal would refuse the
-     * right, or that server is to be empty and another one has room.
+     * Restarts the VM on the same server, unless the cluster log would reject the grant, or the
+     * server is being evacuated and another has capacity.
      */
     private static VmSteps here(VmSteps steps, RunRight last) {
         boolean over =
@@ -255,7 +254,7 @@ public final class VmRecovery {
                 .act(new VmAction.WakeAfter(pause, last.epoch()));
     }
 
-    /** Opens a report, or goes on with the one that is open. */
+    /** Opens a failover timeline, or continues the open one. */
     static void begin(VmSteps steps, RunRight right, String cause, boolean fencing) {
         var open = steps.vm().failover().filter(known -> !known.isPlanned());
         if (open.isPresent() && !fencing) {
@@ -266,7 +265,7 @@ public final class VmRecovery {
         steps.add(new VmEvent.FailoverBegan(steps.now().at(), number, cause, right, fencing));
     }
 
-    /** The same for a move that nothing forces: it is reported, and not counted. */
+    /** Like {@link #begin}, for a planned move, which is not counted as a failover. */
     static void beginPlanned(VmSteps steps, RunRight right, String why) {
         if (steps.vm().failover().isPresent()) {
             steps.step(why);
@@ -285,20 +284,20 @@ public final class VmRecovery {
     }
 
     /**
-     * @param wanted whether it should run on
+     * @param wanted whether the VM should keep running
      */
     private static boolean isFailure(Cause cause, boolean wanted) {
         return switch (cause) {
             case DIED -> true;
-            // It counts, so that a guest that always does it is started ever more rarely.
+            // Counts as a failure, so that restarts back off for a guest that keeps powering off.
             case POWERED_OFF -> wanted;
             case LEASE, STOPPED -> false;
         };
     }
 
     /**
-     * The VM has ended, so nothing is acknowledged any more, and both copies of its disks are the
-     * newest (safety.md 20).
+     * The VM has stopped, so no more writes are acknowledged and both disk copies are up to date
+     * (safety.md 20).
      */
     private static VmSteps endMirror(VmSteps steps, RunRight primary, String why) {
         return steps.vm()
@@ -311,8 +310,8 @@ public final class VmRecovery {
     }
 
     /**
-     * The lost server may still write to both copies of the disks. The end of the copy's daemon
-     * shuts it out (safety.md 19).
+     * The failed server may still be writing to both disk copies. Stopping the mirror's storage
+     * daemon locks it out (safety.md 19).
      */
     private static VmSteps shutMirrorOut(VmSteps steps) {
         steps.vm().mirror().ifPresent(holder -> steps.act(new VmAction.StopReplica(holder, true)));

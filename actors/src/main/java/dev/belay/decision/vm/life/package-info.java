@@ -1,4 +1,4 @@
-/** What becomes of a VM: what its entity decides when it hears something, and what it waits for. */
+/** A VM's lifecycle: how its entity responds to each input, and which actions are pending. */
 @NullMarked
 package dev.belay.decision.vm.life;
 

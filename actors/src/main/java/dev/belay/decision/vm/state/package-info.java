@@ -1,7 +1,4 @@
-/**
- * What a VM is: its states, the events that lead from one to the next, and who has the right to run
- * it.
- */
+/** A VM's states, the events that change them, and the right to run it. */
 @NullMarked
 package dev.belay.decision.vm.state;
 

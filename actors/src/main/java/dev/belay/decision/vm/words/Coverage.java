@@ -73,7 +73,7 @@ final class Coverage {
     static String whyNotThere(Running s, ClusterView view) {
         return shortage(s, view).isPresent()
                 ? uncovered(s, s.right().server(), view)
-                : sentence(
+                : "Blocked by " + sentence(
                                 Candidates.whyNoRefuge(s.vm(), view, s.right().server()).stream()
                                         .filter(why -> Candidates.hasNewest(s.vm(), why.server()))
                                         .toList())

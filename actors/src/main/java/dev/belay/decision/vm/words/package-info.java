@@ -1,4 +1,4 @@
-/** What people are told of a VM: where it stands, why, and what they can do. */
+/** Status texts for a VM: its state, the cause, and what the operator can do. */
 @NullMarked
 package dev.belay.decision.vm.words;
 
