@@ -156,7 +156,7 @@ public final class Samples {
         return wanted().failingOver(
                         new Failover(
                                 1,
-                                "server alpha is lost",
+                                "server alpha is down",
                                 ALPHA,
                                 Optional.empty(),
                                 AT,

@@ -271,11 +271,11 @@ class PairHeartbeatsTest {
         assertThat(lost)
                 .containsExactlyInAnyOrder(
                         new ReplicaEvent.PartnerLost(
-                                leads.own(), leads.partner(), "nothing was heard of it for 300 ms"),
+                                leads.own(), leads.partner(), "no heartbeat for 300 ms"),
                         new ReplicaEvent.PartnerLost(
                                 follows.own(),
                                 follows.partner(),
-                                "nothing was heard of it for 350 ms"));
+                                "no heartbeat for 350 ms"));
     }
 
     /** Its server can send but not hear, so it misses its partner long before it is missed. */

@@ -182,7 +182,7 @@ class VmEntityTest {
         var state = hears(new VmInput.ReplicaStarted(again, "pid 2", List.of()));
 
         assertThat(((VmState.Running) state).vm().reports().getLast().steps())
-                .filteredOn(step -> step.what().equals("stored that and told alpha"))
+                .filteredOn(step -> step.what().equals("committed the decision and notified alpha"))
                 .singleElement()
                 .satisfies(step -> assertThat(step.where()).isEqualTo("witness"))
                 .satisfies(step -> assertThat(step.tookMs()).isNotNegative());

@@ -143,8 +143,8 @@ class ClusterLifeTest {
         assertThat(ClusterLife.refusal(LONGER, LONGER)).isEmpty();
         assertThat(ClusterLife.refusal(LONGER, Samples.TERMS).orElseThrow())
                 .contains(
-                        "It has belay.lease { duration = 3000 ms",
-                        "the cluster { duration = 5000 ms",
-                        "Give it the cluster's");
+                        "node has belay.lease { duration = 3000 ms",
+                        "cluster uses { duration = 5000 ms",
+                        "configuration file");
     }
 }

@@ -74,7 +74,7 @@ class RosterLifeTest {
         assertThat(join("bravo", false, "10.0.0.9", Optional.empty()))
                 .get()
                 .asString()
-                .contains("had", "--name");
+                .contains("former member", "--name");
     }
 
     @Test
@@ -113,11 +113,11 @@ class RosterLifeTest {
         found();
         invite("old");
         now = START.plus(Duration.ofMinutes(61));
-        assertThat(ask("old", "bravo", "10.0.0.2")).get().asString().contains("an hour old");
+        assertThat(ask("old", "bravo", "10.0.0.2")).get().asString().contains("expired");
         assertThat(ask("foreign", "bravo", "10.0.0.2"))
                 .get()
                 .asString()
-                .contains("not one of this cluster", "belay server add");
+                .contains("does not belong", "belay server add");
         invite("good");
         assertThat(ask("good", "alpha", "10.0.0.2")).get().asString().contains("--name");
         assertThat(ask("good", "bravo", "10.0.0.1")).get().asString().contains("--address");

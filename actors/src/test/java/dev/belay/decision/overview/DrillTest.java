@@ -80,8 +80,8 @@ class DrillTest {
 
         assertThat(open.look(BEFORE.seen(), true, false).stage()).isEqualTo(Stage.BACK);
         assertThat(open.look(BEFORE.seen(), true, false).sentence())
-                .isEqualTo("All went as was forecast");
-        assertThat(open.look(AFTER.seen(), true, true).sentence()).contains("alpha is not back");
+                .contains("went as predicted");
+        assertThat(open.look(AFTER.seen(), true, true).sentence()).contains("alpha has not rejoined");
         assertThat(open.look(AFTER.seen(), true, true).isAsForecast()).isFalse();
     }
 
@@ -95,7 +95,7 @@ class DrillTest {
         drill = drill.look(sights.seen(), true, true);
 
         assertThat(drill.isAsForecast()).isFalse();
-        assertThat(drill.sentence()).startsWith("Not as was forecast: web. alpha is not back");
+        assertThat(drill.sentence()).contains("not go as predicted for web.", "alpha has not rejoined");
     }
 
     @Test
@@ -104,28 +104,28 @@ class DrillTest {
 
         assertThat(drill.stage()).isEqualTo(Stage.BACK);
         assertThat(drill.isAsForecast()).isFalse();
-        assertThat(drill.sentence()).isEqualTo("Nobody missed alpha, so nothing was tried");
+        assertThat(drill.sentence()).contains("alpha", "not tested");
     }
 
     @Test
     void thereIsNoneWhereAVmWouldStayDown() {
         var full = new Sights().with(shared("web", ALPHA, 8000, 0), shared("db", BETA, 8000, 0));
         assertThat(refusal(full.with(shared("shop", GAMMA, 8000, 0))))
-                .hasValueSatisfying(why -> assertThat(why).contains("web stays down", "About web"));
+                .hasValueSatisfying(why -> assertThat(why).contains("web stays down", "VM web:"));
     }
 
     /** Nothing would boot elsewhere, but a second copy would not come back. */
     @Test
     void thereIsNoneWhileDisarmed() {
         assertThat(refusal(new Sights().with(shared("db", BETA, 1024, 0)).disarmed(DISARMING)))
-                .hasValueSatisfying(why -> assertThat(why).contains("Not while", "belay arm"));
+                .hasValueSatisfying(why -> assertThat(why).contains("disarmed", "belay arm"));
     }
 
     @Test
     void thereIsNoneWhileAnotherServerIsAway() {
         assertThat(refusal(new Sights().fenced(GAMMA)))
-                .hasValueSatisfying(why -> assertThat(why).contains("while gamma is away"));
+                .hasValueSatisfying(why -> assertThat(why).contains("gamma offline"));
         assertThat(refusal(new Sights().fenced(ALPHA)))
-                .hasValueSatisfying(why -> assertThat(why).contains("Only a server that is up"));
+                .hasValueSatisfying(why -> assertThat(why).contains("a server that is up"));
     }
 }

@@ -17,9 +17,9 @@ class ExpiryTest {
         var month = new Expiry(day(0), day(30));
         assertThat(month.ofToken("p", day(22))).isEmpty();
         assertThat(month.ofToken("p", day(23)).filter(Concern::needsSomebody).map(Concern::title))
-                .contains("The token p expires soon");
+                .contains("API token p expires soon");
         assertThat(month.ofToken("p", day(31)).filter(Concern::needsSomebody).map(Concern::title))
-                .contains("The token p has expired");
+                .contains("API token p has expired");
         var year = new Expiry(day(0), day(365));
         assertThat(year.ofCertificate(new ServerName("alpha"), "", day(350))).isEmpty();
         assertThat(year.ofCertificate(new ServerName("alpha"), "", day(351))).isPresent();

@@ -118,7 +118,7 @@ class ReplicaOrdersTest {
 
         @Test
         void ofWhatIsEndedForGoodHearsSo() {
-            var over = "it was begun and has ended here already";
+            var over = "this epoch was already started and stopped on this server";
             assertOrders(ENDED, start(OLDER), gone(OLDER, Cause.STOPPED, over));
             assertOrders(new Nothing(), start(RIGHT), gone(RIGHT, Cause.STOPPED, over));
         }
@@ -190,7 +190,7 @@ class ReplicaOrdersTest {
                         .isEqualTo(
                                 Turn.of(
                                         state(standing),
-                                        gone(OLDER, Cause.STOPPED, "stopped as ordered")));
+                                        gone(OLDER, Cause.STOPPED, "stopped on request")));
             }
         }
 
@@ -215,7 +215,7 @@ class ReplicaOrdersTest {
 
     @Nested
     class AQuestion {
-        private static final String NONE = "no process of it was found on the server";
+        private static final String NONE = "process not found on the server";
 
         @Test
         void aboutWhatEndedHearsHow() {

@@ -157,7 +157,7 @@ class DetourLifeTest {
         assertThat(loans.asked(through(BRAVO, 1), true, uplink(Health.HEALTHY, true)).commands())
                 .containsExactly(
                         new DetourCommand.Refuse(
-                                through(BRAVO, 1), "it does not hear the gateway either"));
+                                through(BRAVO, 1), "it cannot reach the gateway either"));
     }
 
     @Test

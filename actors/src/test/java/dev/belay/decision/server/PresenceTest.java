@@ -92,8 +92,8 @@ class PresenceTest {
             assertThat(seen.at(1050)).isEqualTo(Verdict.Lost.class);
             assertThat(seen.words())
                     .containsExactly(
-                            "connections to the node of alpha are refused: its process is dead",
-                            "connections to the replicas of alpha are refused too: nothing that Belay started lives there");
+                            "connection to alpha refused: the node process is not running",
+                            "connection to the VM watchdogs on alpha also refused: no Belay processes are left");
         }
 
         @Test
@@ -155,7 +155,7 @@ class PresenceTest {
             assertThat(seen.at(152_100)).isEqualTo(Verdict.Wait.class);
             assertThat(seen.at(152_101)).isEqualTo(Verdict.Lost.class);
             assertThat(seen.words())
-                    .contains("the node process of alpha answers, but does not join");
+                    .contains("node process on alpha responds but has not joined the cluster");
             assertThat(seen.heartbeats(152_200, true).at(152_200)).isEqualTo(Verdict.Fine.class);
         }
 
@@ -232,7 +232,7 @@ class PresenceTest {
             assertThat(seen.at(2101)).isEqualTo(Verdict.Lost.class);
             assertThat(seen.words())
                     .containsExactly(
-                            "no answer from the node process of alpha", "no heartbeats from alpha");
+                            "no response from the node process on alpha", "no heartbeats from alpha");
         }
 
         @Test

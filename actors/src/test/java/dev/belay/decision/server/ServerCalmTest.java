@@ -373,7 +373,7 @@ class ServerCalmTest {
                                     assertThat(fencing.evidence())
                                             .extracting(Evidence::what)
                                             .containsExactly(
-                                                    "a person confirmed that alpha is off"));
+                                                    "an operator confirmed that alpha is powered off"));
             assertThat(actions).contains(ServerLifeTest.AWAIT_LEASE);
         }
 

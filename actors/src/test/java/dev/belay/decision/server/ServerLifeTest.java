@@ -310,7 +310,7 @@ public class ServerLifeTest {
                                                     new VmInput.ReservationRefused(
                                                             ALPHA,
                                                             E7,
-                                                            "it has 4096 MiB free of 4096, and 5000 are needed")))));
+                                                            "only 4096 MiB of 4096 MiB free, 5000 MiB needed")))));
         }
 
         @Test

@@ -79,7 +79,7 @@ class ServerProofTest {
                                     I2,
                                     new Proof(
                                             Proof.Kind.PERSON,
-                                            "a person confirmed that it is off",
+                                            "an operator confirmed that the server is powered off",
                                             AT)));
         }
 
@@ -100,7 +100,7 @@ class ServerProofTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"AGENT,fence agent", "PERSON,person"})
+    @CsvSource({"AGENT,fence agent", "PERSON,operator"})
     void aWordFromThatLifeVoidsWhatWasSeen(Proof.Kind kind, String who) {
         assertThat(hears(fencedBy(kind), join("boot-b", I2, false)).events())
                 .singleElement()

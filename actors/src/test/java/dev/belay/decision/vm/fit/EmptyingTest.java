@@ -259,8 +259,8 @@ class EmptyingTest {
             assertThat(stuck).isInstanceOf(Running.class);
             var departure = departure((Present) stuck, now);
             assertThat(departure.moves()).isFalse();
-            assertThat(departure.why()).contains("beta: it has %d MiB free".formatted(MEMORY));
-            assertThat(departure.why()).contains("Stop it, or make room");
+            assertThat(departure.why()).contains("beta: only %d MiB".formatted(MEMORY));
+            assertThat(departure.why()).contains("Stop the VM", "free up capacity");
         }
 
         @Test
@@ -268,18 +268,18 @@ class EmptyingTest {
             var raising = new Copying(paired().at(E8), RIGHT, SECONDARY, CopyStage.MIRROR, 40);
             assertThat(departure(raising, context(NO_ALPHA, view(BETA, I1, MEMORY))))
                     .matches(stays -> !stays.moves())
-                    .matches(stays -> stays.why().contains("needs a second copy elsewhere"));
+                    .matches(stays -> stays.why().contains("requires a secondary"));
         }
 
         /** A pair that had not lasted counts as a failure; that brings no second server nearer. */
         @Test
         void itStaysWhenItsOtherServerIsLostSoonAfterLockstep() {
             var now = context(NO_ALPHA, Samples.down(BETA, I1));
-            var refused = List.of(new Refusal(BETA, "it is fenced and has not come back", false));
+            var refused = List.of(new Refusal(BETA, "fenced and has not rejoined", false));
             var lost = new Running(paired().giveUp(SECONDARY).pursuing(1, refused), RIGHT);
             assertThat(departure(lost, now))
                     .matches(stays -> !stays.moves())
-                    .matches(stays -> stays.why().contains("No other server can take"));
+                    .matches(stays -> stays.why().contains("No other server can"));
 
             var told = List.of(new Refusal(BETA, "its disk is full", true));
             assertThat(departure(new Running(paired().pursuing(1, told), RIGHT), EMPTYING_ALPHA))
@@ -304,7 +304,7 @@ class EmptyingTest {
 
         @Test
         void onlyWhatMaintenanceKeepsFromItsSecondCopyIsToldAsUnprotected() {
-            for (var other : List.of("the VM may not run there (placement.only)", "no image")) {
+            for (var other : List.of("excluded by placement.only", "no image")) {
                 var refused = List.of(new Refusal(BETA, other, true));
                 var state = new Running(paired().pursuing(1, refused), RIGHT);
                 assertThat(Departure.unprotected(BETA, List.of(state))).as(other).isEmpty();
@@ -342,7 +342,7 @@ class EmptyingTest {
                     .containsExactly(new VmAction.Reserve(BETA, E8, MEMORY));
             assertThat(VmPending.pending(asks)).contains(new VmAction.Reserve(BETA, E8, MEMORY));
             assertThat(Explanation.of(asks, EMPTYING_ALPHA.view()))
-                    .contains("Asking server beta to keep memory for it.");
+                    .contains("Reserving memory on server beta");
 
             var reserved = new VmInput.Reserved(BETA, I1, E8);
             assertThat(actions(asks, EMPTYING_ALPHA, reserved))
@@ -395,7 +395,7 @@ class EmptyingTest {
             assertThat(actions(MIGRATING, BOTH, TICK))
                     .contains(new VmAction.GoSolo(RIGHT, SECONDARY));
             assertThat(VmLife.decide(MIGRATING, BOTH, TICK).toString())
-                    .contains("server alpha is in use again");
+                    .contains("alpha is back in service");
             assertThat(hear(MIGRATING, EMPTYING_ALPHA, TICK)).isEqualTo(MIGRATING);
         }
 
@@ -444,7 +444,7 @@ class EmptyingTest {
             assertThat(hear(stays, EMPTYING_ALPHA, TICK)).isEqualTo(stays);
             assertThat(departure(stays, EMPTYING_ALPHA))
                     .matches(it -> !it.moves())
-                    .matches(it -> it.why().contains("it runs QEMU 9.2.0"))
+                    .matches(it -> it.why().contains("has QEMU 9.2.0"))
                     .matches(it -> it.why().contains("--restart-vms"));
         }
 
@@ -483,12 +483,12 @@ class EmptyingTest {
                             new VmInput.ReplicaGone(RIGHT, Cause.STOPPED, ""));
             assertThat(departure((Present) placing, RESTARTING_ALPHA))
                     .matches(Departure::moves)
-                    .matches(placed -> placed.why().contains("server beta is asked"));
+                    .matches(placed -> placed.why().contains("reserving memory on server beta"));
 
             var starting = hear(placing, RESTARTING_ALPHA, new VmInput.Reserved(BETA, I1, E8));
             assertThat(departure((Present) starting, RESTARTING_ALPHA))
                     .matches(Departure::moves)
-                    .matches(started -> started.why().contains("started on server beta"));
+                    .matches(started -> started.why().contains("starting on server beta"));
 
             var stranded =
                     hear(
@@ -518,7 +518,7 @@ class EmptyingTest {
             assertThat(departure(few, RESTARTING_ALPHA).moves()).isTrue();
             assertThat(departure(many, RESTARTING_ALPHA))
                     .matches(stays -> !stays.moves())
-                    .matches(stays -> stays.why().contains("It failed 4 times"));
+                    .matches(stays -> stays.why().contains("Failed 4 times"));
             assertThat(departures(new Waiting(wanted(), List.of()), RESTARTING_ALPHA))
                     .as("one that never was there")
                     .isEmpty();
@@ -601,7 +601,7 @@ class EmptyingTest {
             var full = context(maintained(ALPHA, I2, true), maintained(BETA, I1, false));
             var alone = (Running) hear(mirrored, full, TICK);
             assertThat(departure(alone, full).why())
-                    .contains("Stop it, or make another server able");
+                    .contains("Stop the VM", "make another server available");
 
             var local =
                     new Running(
@@ -612,7 +612,7 @@ class EmptyingTest {
                                     .at(Samples.E7),
                             RIGHT);
             assertThat(hear(local, RESTARTING_ALPHA, TICK)).isEqualTo(local);
-            assertThat(departure(local, RESTARTING_ALPHA).why()).contains("pins it");
+            assertThat(departure(local, RESTARTING_ALPHA).why()).contains("local disk");
         }
 
         private VmSpec with(DiskKind kind) {

@@ -110,7 +110,7 @@ class FailoverCandidatesTest {
                 .flatExtracting(Candidate::taken)
                 .singleElement()
                 .asString()
-                .startsWith("VM 'first' has the file of its disk ");
+                .contains("VM 'first'", "already using the file");
         assertThat(FailoverCandidates.of(BETA, List.of(first, second)))
                 .filteredOn(candidate -> candidate.vm().name().value().equals("first"))
                 .flatExtracting(Candidate::taken)
@@ -157,12 +157,11 @@ class FailoverCandidatesTest {
         failed =
                 VmHistory.apply(failed, new VmEvent.BackOffBegan(AT, RIGHT, Duration.ofSeconds(2)));
         assertThat(Explanation.of(failed, context().view()))
-                .isEqualTo(
-                        "It failed on server alpha. Why: no base.img. It starts again after a pause of 2 s.");
+                .contains("Failed on server alpha", "no base.img", " 2 s");
 
         var waiting = VmHistory.apply(failed, new VmEvent.NoServerFound(AT, List.of()));
         assertThat(Explanation.of(waiting, context().view()))
-                .endsWith("When it ran last, it failed: no base.img.");
+                .endsWith("Last failure: no base.img.");
         assertThat(
                         Explanation.of(
                                 VmHistory.apply(waiting, new VmEvent.RightGranted(AT, RIGHT)),

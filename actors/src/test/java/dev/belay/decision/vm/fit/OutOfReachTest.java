@@ -99,7 +99,7 @@ class OutOfReachTest {
                         FailingOver.class,
                         still -> assertThat(still.vm().ending()).containsExactly(SECOND));
         assertThat(Explanation.of(lost, ClusterView.EMPTY))
-                .contains("by each other's word", "may run twice");
+                .contains("may still be running", "may run twice");
         assertThat(VmPending.pending(lost))
                 .contains(new VmAction.AskStanding(BETA, I1), new VmAction.AskStanding(ALPHA, I2));
     }
@@ -229,8 +229,8 @@ class OutOfReachTest {
     @Test
     void whoeverLooksIsTold() {
         assertThat(Explanation.of(PAIR, new ClusterView(List.of(away(ALPHA, I2), away(BETA, I1)))))
-                .contains("out of reach", "confirm-off");
-        assertThat(Explanation.of(PAIR, Samples.BOTH.view())).doesNotContain("out of reach");
+                .contains("pair is unreachable", "confirm-off");
+        assertThat(Explanation.of(PAIR, Samples.BOTH.view())).doesNotContain("pair is unreachable");
         assertThat(VM.legs()).isEqualTo(Set.of(ALPHA, BETA));
     }
 

@@ -77,7 +77,7 @@ class PairFitTest {
     void aServerWithAnotherQemuIsNotChosen() {
         assertThat(why(view(ALPHA, I2, 8192), view(BETA, I1, 8192, OTHER_QEMU)))
                 .contains(
-                        "beta: it runs QEMU 9.2.0, and alpha 11.1.3: a running VM needs the same on both");
+                        "beta: has QEMU 9.2.0 but alpha has 11.1.3");
     }
 
     @Test
@@ -129,14 +129,14 @@ class PairFitTest {
     void theMachineMustBeTheSameToo() {
         var other = like("pc-q35-11.1", QEMU.accelerator(), QEMU.cpu());
         assertThat(why(view(ALPHA, I2, 8192), view(BETA, I1, 8192, other)))
-                .contains("machines of type pc-q35-11.1, and those of alpha pc-i440fx-11.1");
+                .contains("pc-q35-11.1 but alpha uses pc-i440fx-11.1");
     }
 
     @Test
     void theAcceleratorMustBeTheSameToo() {
         var other = like(QEMU.machine(), "tcg", QEMU.cpu());
         assertThat(why(view(ALPHA, I2, 8192), view(BETA, I1, 8192, other)))
-                .contains("beta: its VMs run by tcg, and those of alpha by kvm");
+                .contains("beta: uses accelerator tcg but alpha uses kvm");
     }
 
     /** Both are configured alike; each proved it with itself. */
@@ -146,7 +146,7 @@ class PairFitTest {
         var other = like(QEMU.machine(), "kvm", "host (Intel Xeon Gold 6130)");
         assertThat(why(view(ALPHA, I2, 8192, one), view(BETA, I1, 8192, other)))
                 .contains(
-                        "beta: its VMs see the CPU host (Intel Xeon Gold 6130), and those of alpha host (AMD EPYC 9354)");
+                        "beta: uses CPU model host (Intel Xeon Gold 6130) but alpha uses host (AMD EPYC 9354)");
     }
 
     @Test
@@ -159,7 +159,7 @@ class PairFitTest {
     @Test
     void anUnprovenQemuIsNotRaisedEither() {
         assertThat(why(view(ALPHA, I2, 8192, unproven("it broke")), view(BETA, I1, 8192)))
-                .contains("alpha: it runs there, but it broke");
+                .contains("alpha: the VM is running there, but it broke");
     }
 
     @Test
@@ -182,7 +182,7 @@ class PairFitTest {
                 .isInstanceOfSatisfying(
                         Accepted.class, waits -> assertThat(waits.actions()).isEmpty());
         assertThat(why(view(ALPHA, I2, 8192), silent))
-                .contains("beta: it has not told yet which QEMU it has");
+                .contains("beta: the server has not reported its QEMU version");
         var view = context(view(ALPHA, I2, 8192), silent).view();
         assertThat(view.isAnotherNew(ALPHA)).as("a server that is shut down waits for it").isTrue();
         assertThat(view.isAnotherNew(BETA)).isFalse();

@@ -128,7 +128,7 @@ class RefugeTest {
     @Test
     void whyThereIsNoneIsSaidOfTheOtherServers() {
         assertThat(departure(RUNNING, NO_ALPHA, view(BETA, I1, MEMORY - 1)).why())
-                .contains("beta: it has 1023 MiB free")
+                .contains("beta: only 1023 MiB")
                 .doesNotContain("alpha:");
     }
 

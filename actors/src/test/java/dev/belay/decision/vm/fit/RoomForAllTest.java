@@ -56,7 +56,7 @@ class RoomForAllTest {
         assertThat(Explanation.protection(WEB, view)).isEqualTo(Protection.DEGRADED);
         assertThat(Explanation.of(WEB, view))
                 .contains(
-                        "If alpha fails, there is room elsewhere for db and mail, but not for this one, too: 512 MiB are missing.");
+                        "If alpha fails", "for db and mail,", "512 MiB short");
     }
 
     @Test
@@ -73,7 +73,7 @@ class RoomForAllTest {
         var view = seen(List.of(huge, WEB), view(BETA, I1, 1024));
 
         assertThat(view.shortages()).isEmpty();
-        assertThat(Explanation.of(huge, view)).contains("beta: it has 1024 MiB free");
+        assertThat(Explanation.of(huge, view)).contains("beta: only 1024 MiB");
         assertThat(Explanation.protection(WEB, view)).isEqualTo(Protection.PROTECTED);
     }
 

@@ -110,14 +110,14 @@ class SickServerTest {
         assertThat(actions(RUNNING, ALPHA_IS_SICK, TICK))
                 .containsExactly(new VmAction.Reserve(BETA, E8, MEMORY));
         assertThat(Explanation.of(RUNNING, ALPHA_IS_SICK.view()))
-                .contains("the memory at mc0 has failed: errors: 1. It goes on elsewhere");
+                .contains("mc0 has failed: errors: 1", "will be live-migrated");
         assertThat(
                         VmLife.decide(
                                         MIGRATING,
                                         ALPHA_IS_SICK,
                                         new VmInput.LockstepSeen(RIGHT, SECONDARY))
                                 .toString())
-                .contains("on server alpha the memory at mc0 has failed: errors: 1")
+                .contains("on server alpha", "mc0 has failed: errors: 1")
                 .doesNotContain("maintenance");
     }
 
@@ -131,9 +131,9 @@ class SickServerTest {
                         s ->
                                 assertThat(s.vm().pursuit().refusals())
                                         .singleElement()
-                                        .matches(no -> no.why().contains("no better off")));
+                                        .matches(no -> no.why().contains("also unhealthy")));
         assertThat(VmLife.decide(stays, now, TICK).toString()).doesNotContain("NoPartnerFound");
-        assertThat(Explanation.of(stays, now.view())).contains("It stays");
+        assertThat(Explanation.of(stays, now.view())).contains("The VM stays");
         assertThat(hear(RUNNING, context(BAD_ALPHA, sick(BETA_IS_WELL, HOT)), TICK))
                 .as("hot is better than without memory")
                 .isInstanceOf(Pairing.class);
@@ -238,7 +238,7 @@ class SickServerTest {
 
     @Test
     void noCopyIsMadeOnADiskThatHasFailed() {
-        var disk = new Component(Kind.DISK, "/srv", Health.FAILED, "it does not answer");
+        var disk = new Component(Kind.DISK, "/srv", Health.FAILED, "not responding");
         var now = context(view(ALPHA, I2, 8192), sick(BETA_IS_WELL, disk));
         assertThat(hear(new Running(paired(), RIGHT), now, TICK))
                 .isInstanceOfSatisfying(

@@ -92,7 +92,7 @@ class BorrowedDisksTest {
         assertThat(borrowing().vm().legs()).containsExactly(BETA);
         assertThat(VmPending.pending(borrowing())).contains(BORROW);
         assertThat(Explanation.of(borrowing(), BOTH.view()))
-                .contains("whose disk it left, over the copy of its disks on server beta");
+                .contains("without its local disk copy", "mirror on server beta");
         assertThat(Explanation.protection(borrowing(), BOTH.view())).isEqualTo(Protection.DEGRADED);
     }
 
@@ -155,7 +155,7 @@ class BorrowedDisksTest {
         var full = context(view(ALPHA, I2, 8192), view(BETA, I1, 512));
         var waiting = (Running) hears(borrowing(), full, TICK);
         assertThat(waiting.vm().lender()).contains(SECONDARY);
-        assertThat(Explanation.of(waiting, full.view())).contains("beta: it has 512 MiB free");
+        assertThat(Explanation.of(waiting, full.view())).contains("beta: only 512 MiB");
         assertIgnored(waiting, full, TICK);
         assertThat(hears(waiting, TICK)).isInstanceOf(Copying.class);
         assertThat(hears(borrowing(), EMPTYING_BETA, TICK)).isInstanceOf(Running.class);

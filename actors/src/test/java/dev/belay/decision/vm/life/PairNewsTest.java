@@ -210,7 +210,7 @@ class PairNewsTest {
 
         @Test
         void nothingWhereNoneWasAskedOrNoneIsWanted() {
-            var unseen = List.of(new Refusal(BETA, "it does not answer", false));
+            var unseen = List.of(new Refusal(BETA, "not responding", false));
             for (var vm :
                     List.of(
                             paired(),

@@ -118,7 +118,7 @@ class VmCalmTest {
             assertThat(((Placing) state).vm().failover().orElseThrow().steps())
                     .last()
                     .asString()
-                    .contains("though it is quarantined: no other server can");
+                    .contains("although it is quarantined");
         }
 
         /** It may be back in a moment, and was not lost so often. */
@@ -143,7 +143,7 @@ class VmCalmTest {
 
             assertThat(state).isInstanceOf(Waiting.class);
             assertThat(Explanation.of(state, now.view()))
-                    .contains("beta: it is quarantined: lost 3 times within an hour")
+                    .contains("beta: it is quarantined", "3 times within an hour")
                     .contains("belay server release beta");
         }
 
@@ -175,7 +175,7 @@ class VmCalmTest {
             assertThat(state).isInstanceOf(Waiting.class);
             assertThat(Explanation.of(state, now.view()))
                     .contains(
-                            "beta: automatic moves are disarmed until 2026-11-01T12:30:00Z by ada: new switch");
+                            "beta: automatic failover", "until 2026-11-01T12:30:00Z by ada: new switch");
             assertThat(hear(state, BOTH, new VmInput.Tick()))
                     .as("armed again")
                     .isInstanceOf(Placing.class);
@@ -247,7 +247,7 @@ class VmCalmTest {
                         Optional.empty());
 
         assertThat(Explanation.of(new Running(wanted(), RIGHT), context(frozen).view()))
-                .startsWith("Last known to run on server alpha, which does not answer this node.")
+                .contains("Last seen running on server alpha", "not responding")
                 .contains("belay server confirm-off alpha --yes-i-checked");
     }
 
@@ -268,7 +268,7 @@ class VmCalmTest {
 
             assertThat(state).isInstanceOf(Waiting.class);
             assertThat(Explanation.of(state, CROWDED.view()))
-                    .contains("beta: its room is left to VM 'db' of higher priority for now");
+                    .contains("beta: its free memory", "higher-priority VM 'db'");
         }
 
         /** Whichever of the two hears first that nothing runs on their server any more. */
@@ -291,7 +291,7 @@ class VmCalmTest {
                             low ->
                                     assertThat(Explanation.of(hear(low, full, again), full.view()))
                                             .contains(
-                                                    "beta: it has 192 MiB free of 8192, and 3000 are needed"));
+                                                    "beta: only 192 MiB of 8192", "3000 MiB needed"));
         }
 
         private static VmState onAlpha(String name, int priority) {

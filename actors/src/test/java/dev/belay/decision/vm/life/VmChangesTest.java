@@ -165,7 +165,7 @@ class VmChangesTest {
             var moved = new Stopped(without.newestOn(BETA));
 
             assertThat(refusal(moved, new VmInput.Change(with(ROOT, DATA))))
-                    .contains("'data'", "on alpha", "on beta now", "another name");
+                    .contains("'data'", "on alpha", "now on beta", "different name");
         }
 
         @Test
@@ -178,7 +178,7 @@ class VmChangesTest {
                             refusal(
                                     new Stopped(changed(both, with(ROOT, larger))),
                                     new VmInput.Change(with(ROOT, DATA))))
-                    .contains("'data' has 128 MiB");
+                    .contains("'data' is 128 MiB");
         }
 
         /** Who writes another image there expects its content. */
@@ -187,7 +187,7 @@ class VmChangesTest {
             var other =
                     new DiskSpec("root", DiskKind.MIRRORED, Optional.of("/srv/new.raw"), "raw", 0);
             assertThat(refusal(STOPPED, new VmInput.Change(with(other))))
-                    .contains("'root' has data", "/srv/web.raw", "another name");
+                    .contains("'root' contains data", "/srv/web.raw", "different name");
         }
 
         @Test
@@ -233,7 +233,7 @@ class VmChangesTest {
         @Test
         void whatItsGuestSeesWaitsForAStop() {
             assertThat(refusal(running, new VmInput.Change(sized(2, 2 * MEMORY, 5))))
-                    .contains("memory, processors", "belay vm stop web");
+                    .contains("memory, CPUs", "belay vm stop web");
         }
 
         @Test
@@ -281,7 +281,7 @@ class VmChangesTest {
             assertThat(refusal(with(pair, reading("/a.iso")), new VmInput.Change(reading(""))))
                     .contains("in lockstep", "belay vm protect web --level component");
             assertThat(refusal(with(moving, reading("/a.iso")), new VmInput.Change(reading(""))))
-                    .contains("moving");
+                    .contains("live-migrated");
             assertThat(VmPending.pending(with(pair, reading("/a.iso"))))
                     .noneMatch(VmAction.SetMedia.class::isInstance);
         }
@@ -295,7 +295,7 @@ class VmChangesTest {
         @Test
         void itDoesNotLeaveItsServerByAPlacement() {
             assertThat(refusal(running, new VmInput.Change(placed(MIRROR_SPEC, BETA))))
-                    .contains("on alpha now");
+                    .contains("currently on alpha");
         }
 
         /** It may wait because it is too large. */
@@ -398,7 +398,7 @@ class VmChangesTest {
         @Test
         void whereNothingIsLeftThatIsSaid() {
             assertThat(refusal(new Absent(E7), withDisks(new Absent(E7))))
-                    .contains("No earlier VM 'web'");
+                    .contains("No orphaned disks", "'web'");
         }
     }
 
@@ -411,6 +411,6 @@ class VmChangesTest {
         var late = seen.withCpus(seen.cpus() + 1);
 
         assertThat(refusal(state, new VmInput.Change(late, Optional.of(seen))))
-                .contains("changed by somebody else");
+                .contains("changed by someone else");
     }
 }

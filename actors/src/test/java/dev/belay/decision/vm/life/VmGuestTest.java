@@ -75,7 +75,7 @@ class VmGuestTest {
                                 assertThat(s.vm().failoverCount()).isZero();
                             });
             assertThat(Explanation.of(off, BOTH.view()))
-                    .startsWith("Stopped at " + AT + ": its guest switched itself off. Start it");
+                    .startsWith("Stopped at " + AT + ": the guest powered off.");
         }
 
         @Test
@@ -138,7 +138,7 @@ class VmGuestTest {
 
             assertThat(ill).isInstanceOf(Running.class);
             assertThat(Explanation.of(ill, BOTH.view()))
-                    .startsWith("Since " + AT + ", its disk 'data' has no room. Runs on");
+                    .startsWith("Since " + AT + ": its disk 'data' has no room. Running on");
             assertThat(Explanation.protection(RUNNING, BOTH.view()))
                     .isEqualTo(Explanation.Protection.PROTECTED);
             assertThat(Explanation.protection(ill, BOTH.view()))
@@ -175,7 +175,7 @@ class VmGuestTest {
         var stopping = hears(RUNNING, new VmInput.Stop(false));
         var stopped = hears(stopping, new VmInput.ReplicaGone(RIGHT, Cause.STOPPED, "stopped"));
 
-        assertThat(Explanation.of(stopped, BOTH.view())).startsWith("Stopped, as desired.");
+        assertThat(Explanation.of(stopped, BOTH.view())).startsWith("Stopped as requested.");
         assertThat(VmPending.pending(stopped)).isEqualTo(List.of());
     }
 }

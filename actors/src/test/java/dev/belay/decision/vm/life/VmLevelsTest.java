@@ -46,17 +46,17 @@ class VmLevelsTest {
         assertThat(VmLevels.whyNever(spec(1, DiskKind.LOCAL)))
                 .hasValueSatisfying(why -> assertThat(why).contains("disk 'root' is LOCAL"));
         assertThat(VmLevels.whyNever(spec(1, DiskKind.MIRRORED, ALPHA)))
-                .hasValueSatisfying(why -> assertThat(why).contains("names alpha alone"));
+                .hasValueSatisfying(why -> assertThat(why).contains("lists only alpha"));
     }
 
     /** Nothing speaks against it, and nobody has tried it. */
     @Test
     void moreThanTwoOfAKindWereNotTried() {
-        assertThat(explained(spec(2, DiskKind.MIRRORED))).doesNotContain("tried");
+        assertThat(explained(spec(2, DiskKind.MIRRORED))).doesNotContain("tested");
         assertThat(explained(spec(3, DiskKind.MIRRORED)))
-                .startsWith("Runs on server alpha")
-                .contains("3 processors and 3 disks and 3 network cards");
-        assertThat(explained(spec(3, DiskKind.MIRRORED).at(Level.RESTART))).doesNotContain("tried");
+                .startsWith("Running on server alpha")
+                .contains("3 CPUs", "3 disks", "3 NICs");
+        assertThat(explained(spec(3, DiskKind.MIRRORED).at(Level.RESTART))).doesNotContain("tested");
     }
 
     private static String explained(VmSpec spec) {

@@ -146,7 +146,7 @@ class VmLifeTest {
                                                     List.of(
                                                             new Refusal(
                                                                     ALPHA,
-                                                                    "it does not answer",
+                                                                    "not responding",
                                                                     true)))),
                                     List.of(
                                             new VmAction.Release(ALPHA, E8),

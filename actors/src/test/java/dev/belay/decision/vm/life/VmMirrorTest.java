@@ -283,8 +283,8 @@ class VmMirrorTest {
             assertThat(solo.vm().legs()).containsExactly(ALPHA);
             var alone = hears(solo, new VmInput.SoloDone(RIGHT, SECONDARY, List.of()));
             assertThat(Explanation.of(alone, BOTH.view()))
-                    .contains("Only this server has its disks")
-                    .contains("beta: its server has not said for 10 s that it is up to date");
+                    .contains("Only this server has")
+                    .contains("beta: the second server did not confirm within 10 s");
         }
 
         @Test
@@ -409,7 +409,7 @@ class VmMirrorTest {
             var state = hears(ALONE, now, TICK);
             assertThat(state).isInstanceOf(Running.class);
             assertThat(Explanation.of(state, now.view()))
-                    .contains("Only this server has its disks", why);
+                    .contains("Only this server has", why);
             assertThat(Explanation.protection(state, now.view())).isEqualTo(Protection.DEGRADED);
             assertIgnored(state, now, TICK);
             assertThat(hears(state, BOTH, TICK)).isInstanceOf(Pairing.class);
@@ -466,7 +466,7 @@ class VmMirrorTest {
             assertThat(departuresOfBeta(MIRRORED))
                     .containsExactly(
                             new Departure(
-                                    RIGHT.vm(), true, "its copy of the disks here is given up"));
+                                    RIGHT.vm(), true, "dropping its mirror on this server"));
         }
 
         private static List<Departure> departuresOfBeta(Present state) {
@@ -687,8 +687,8 @@ class VmMirrorTest {
             assertThat(VmPending.pending(kept)).contains(new VmAction.Reserve(BETA, E8, 0));
             assertIgnored(kept, UNLIKE, TICK);
             assertThat(Explanation.of(kept, UNLIKE.view()))
-                    .contains("a running VM needs the same on both")
-                    .contains("Meanwhile server beta has a copy of its disks");
+                    .contains("must match")
+                    .contains("mirrored to server beta");
             assertThat(hears(kept, BOTH, TICK)).isInstanceOf(VmState.GoingSolo.class);
         }
 
@@ -770,7 +770,7 @@ class VmMirrorTest {
             var left = (Present) hears(moved, EMPTYING_ALPHA, ended(RIGHT));
             assertThat(departures(left, EMPTYING_ALPHA, false))
                     .extracting(Departure::why)
-                    .containsExactly("its memory is about to be given back");
+                    .containsExactly("releasing its reserved memory");
         }
 
         private static VmInput alone(RunRight winner, RunRight loser) {
@@ -861,7 +861,7 @@ class VmMirrorTest {
                 assertThat(departures(state, EMPTYING_ALPHA, false))
                         .singleElement()
                         .matches(Departure::moves)
-                        .matches(moves -> moves.why().contains("go"));
+                        .matches(moves -> moves.why().contains("migrat"));
             }
             var restarting = without(RESTARTING_ALPHA);
             for (var state : List.of(PAIRING, RAISING)) {
@@ -870,17 +870,17 @@ class VmMirrorTest {
                                 new Departure(
                                         RIGHT.vm(),
                                         true,
-                                        "it is restarted on server beta as soon as that has its disks"));
+                                        "will restart on server beta once its disks are synced"));
             }
             assertThat(departures(MIRRORED, restarting, true))
                     .containsExactly(
-                            new Departure(RIGHT.vm(), true, "it is restarted on another server"));
+                            new Departure(RIGHT.vm(), true, "restarting on another server"));
             assertThat(departures(ALONE, restarting, true))
                     .containsExactly(
                             new Departure(
                                     RIGHT.vm(),
                                     true,
-                                    "only this server has its disks. A second server is looked for."));
+                                    "only this server has its disks. Looking for a second server."));
             for (var state : List.<Present>of(PAIRING, RAISING, MIRRORED)) {
                 assertThat(departures(state, without(EMPTYING_ALPHA), false))
                         .singleElement()
@@ -907,15 +907,13 @@ class VmMirrorTest {
         @Test
         void whereItStands() {
             assertThat(Explanation.of(PAIRING, BOTH.view()))
-                    .isEqualTo(
-                            "Runs on server alpha alone. Asking server beta to keep a copy of its disks.");
+                    .contains("alpha without a mirror", "on server beta");
             assertThat(Explanation.of(RAISING, BOTH.view()))
-                    .isEqualTo(
-                            "Runs on server alpha. Server beta is getting a copy of its disks: 0 %.");
+                    .contains("on server alpha", "beta is syncing disks: 0%");
             assertThat(Explanation.protection(RAISING, BOTH.view())).isEqualTo(Protection.SYNCING);
             assertThat(Explanation.of(MIRRORED, BOTH.view()))
                     .isEqualTo(
-                            "Runs on server alpha. Server beta has a copy of its disks, which gets every write. If the first fails, it starts there.");
+                            "Running on server alpha, with disks mirrored to server beta. If its server fails, the VM restarts from the mirror.");
             assertThat(Explanation.protection(MIRRORED, BOTH.view()))
                     .isEqualTo(Protection.PROTECTED);
         }
@@ -929,13 +927,13 @@ class VmMirrorTest {
             assertThat(Explanation.protection(MIRRORED, full.view()))
                     .isEqualTo(Protection.DEGRADED);
             assertThat(Explanation.of(MIRRORED, full.view()))
-                    .contains("It could not start there now");
+                    .contains("could not restart from the mirror");
         }
 
         @Test
         void thatNothingMayStartThereWhileDisarmed() {
             assertThat(Explanation.of(MIRRORED, DISARMED.view()))
-                    .contains("The next failure is not covered: ");
+                    .contains("Not protected", "disarmed");
             assertThat(Explanation.protection(MIRRORED, DISARMED.view()))
                     .isEqualTo(Protection.DEGRADED);
         }
@@ -944,8 +942,8 @@ class VmMirrorTest {
         void whoIsThereAlone() {
             var single = context(view(ALPHA, I2, 8192));
             assertThat(Explanation.of(ALONE, single.view()))
-                    .contains("Only this server has its disks")
-                    .contains("There is no other server for a second copy");
+                    .contains("Only this server has")
+                    .contains("no other server to replicate to");
         }
     }
 

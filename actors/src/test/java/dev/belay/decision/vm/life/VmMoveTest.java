@@ -80,7 +80,7 @@ class VmMoveTest {
                 .filteredOn(VmEvent.SoloGranted.class::isInstance)
                 .singleElement()
                 .extracting(event -> ((VmEvent.SoloGranted) event).why())
-                .isEqualTo("it was asked to go to server gamma");
+                .isEqualTo("migration requested to server gamma");
     }
 
     @Test
@@ -89,7 +89,7 @@ class VmMoveTest {
         assertThat(decided(RUNNING, full, new VmInput.Move(BETA)))
                 .isInstanceOfSatisfying(
                         Rejected.class,
-                        no -> assertThat(no.message()).contains("beta cannot take", "1 MiB free"));
+                        no -> assertThat(no.message()).contains("to server beta", "only 1 MiB"));
         assertThat(decided(new Stopped(wanted()), BOTH, new VmInput.Move(BETA)))
                 .isInstanceOf(Rejected.class);
         assertThat(decided(RUNNING, BOTH, new VmInput.Move(ALPHA)))

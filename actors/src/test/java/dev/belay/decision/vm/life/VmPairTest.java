@@ -182,7 +182,7 @@ class VmPairTest {
             assertThat(solo.vm().legs()).containsExactly(ALPHA);
             var alone = hears(solo, new VmInput.SoloDone(RIGHT, SECONDARY, List.of()));
             assertThat(Explanation.of(alone, BOTH.view()))
-                    .contains("beta: its server has not said for 10 s that it is up to date");
+                    .contains("beta: the second server did not confirm within 10 s");
             var clear = hears(alone, new VmInput.ReplicaGone(SECONDARY, Cause.STOPPED, ""));
             assertThat(hears(clear, new VmInput.BackOffOver(E8))).isInstanceOf(Pairing.class);
         }
@@ -361,7 +361,7 @@ class VmPairTest {
                                     assertThat(waiting.refusals())
                                             .extracting(Refusal::why)
                                             .contains(
-                                                    "its disk there is not up to date; only alpha has the newest"));
+                                                    "its disk copy is outdated, and up-to-date disks are only on alpha"));
         }
 
         @Test
@@ -378,7 +378,7 @@ class VmPairTest {
             var state = hears(RUNNING, blind, new VmInput.Tick());
             assertThat(state).isInstanceOf(Running.class);
             assertThat(Explanation.of(state, blind.view()))
-                    .contains("alpha: it runs there, but nothing is known of that server yet");
+                    .contains("alpha: the VM is running there", "not known yet");
             assertThat(hears(state, BOTH, new VmInput.Tick())).isInstanceOf(Pairing.class);
         }
 
@@ -392,7 +392,7 @@ class VmPairTest {
             var state = hears(new Running(copied, RIGHT), small, new VmInput.Tick());
             assertThat(VmLife.decide(state, small, new VmInput.Tick())).isInstanceOf(Ignored.class);
             assertThat(Explanation.of(state, small.view()))
-                    .contains("beta: it has 2047 MiB free of 8192, and 2048 are needed");
+                    .contains("beta: only 2047 MiB of 8192", "2048 MiB needed");
             assertThat(Explanation.protection(state, small.view())).isEqualTo(Protection.DEGRADED);
         }
     }
@@ -425,7 +425,7 @@ class VmPairTest {
             assertThat(report.to()).contains(BETA);
             assertThat(report.steps())
                     .extracting(Failover.Step::what)
-                    .contains("promoted", "goes on on beta with the same memory");
+                    .contains("promoted", "resumed on beta with memory intact");
         }
 
         @Test
@@ -628,7 +628,7 @@ class VmPairTest {
                                     new VmInput.Create(spec.at(Level.SYSTEM), true)))
                     .isInstanceOfSatisfying(
                             Rejected.class,
-                            no -> assertThat(no.message()).contains("cannot carry Secure Boot"));
+                            no -> assertThat(no.message()).contains("does not support Secure Boot"));
         }
 
         @Test
@@ -642,7 +642,7 @@ class VmPairTest {
                             Rejected.class,
                             no ->
                                     assertThat(no.message())
-                                            .contains("Level COMPONENT needs two servers"));
+                                            .contains("COMPONENT", "two servers"));
         }
     }
 

@@ -94,7 +94,7 @@ class VmPlacementTest {
 
         assertThat(proved).isInstanceOf(Waiting.class);
         assertThat(Explanation.of(proved, ONLY_BETA.view()))
-                .contains("beta: its local disk is on alpha");
+                .contains("beta: the VM's local disk is on alpha");
         assertAsks(ALPHA, hear(proved, BOTH, new VmInput.Tick()));
     }
 
@@ -141,8 +141,8 @@ class VmPlacementTest {
 
         assertThat(state).isInstanceOf(Waiting.class);
         assertThat(Explanation.of(state, context(servers).view()))
-                .contains("alpha: it does not answer;")
-                .contains("beta: it does not answer, as most servers");
+                .contains("alpha: not responding;")
+                .contains("beta: not responding, and fencing is suspended");
     }
 
     /** Or two that refuse would be asked in turn, without a pause. */

@@ -176,7 +176,7 @@ class VmRecoveryTest {
                                                     List.of(
                                                             new Refusal(
                                                                     ALPHA,
-                                                                    "its disk failed there",
+                                                                    "the VM's disk failed there",
                                                                     true)))))
                     .satisfies(decision ->
                             assertThat(decision.actions())
@@ -209,8 +209,8 @@ class VmRecoveryTest {
         @CsvSource(
                 delimiter = '|',
                 value = {
-                    "DIED|QEMU ended: detail",
-                    "LEASE|the leash killed it because the lease ran out: detail",
+                    "DIED|QEMU exited: detail",
+                    "LEASE|the watchdog killed QEMU because the lease expired: detail",
                     "STOPPED|stopped: detail"
                 })
         void saysWhyAReplicaEnded(Cause cause, String words) {
@@ -230,7 +230,7 @@ class VmRecoveryTest {
         void saysThatTheGuestPanicked() {
             assertThat(hears(running, new VmInput.GuestPanicked(RIGHT)).events())
                     .first()
-                    .isEqualTo(began(1, "the guest's kernel panicked", false));
+                    .isEqualTo(began(1, "guest kernel panic", false));
         }
 
         @Test
@@ -260,7 +260,7 @@ class VmRecoveryTest {
             assertThat(hears(state, gone(Cause.DIED)).events())
                     .noneMatch(VmEvent.FailoverBegan.class::isInstance);
             assertThat(hears(state, lost()).events())
-                    .contains(began(1, "server alpha is lost", true));
+                    .contains(began(1, "server alpha is down", true));
         }
 
         @Test
@@ -282,7 +282,7 @@ class VmRecoveryTest {
                             accepted(
                                     List.of(
                                             new VmEvent.ReplicaEnded(
-                                                    AT, RIGHT, "QEMU ended: detail", true),
+                                                    AT, RIGHT, "QEMU exited: detail", true),
                                             new VmEvent.VmStopped(AT)),
                                     List.of(new VmAction.Release(ALPHA, E7))));
         }

@@ -62,37 +62,37 @@ class DepartureTest {
         return Stream.of(
                 Arguments.of(
                         new VmState.Pairing(paired(), RIGHT, BETA, List.of()),
-                        "server beta is asked to keep memory for it, and then goes on with it"),
+                        "reserving memory on server beta for the migration"),
                 Arguments.of(
                         new VmState.Copying(two, RIGHT, SECONDARY, CopyStage.DISKS, 0),
-                        "it goes on on server beta as soon as that has all of it"),
+                        "live-migrating to server beta"),
                 Arguments.of(
                         new VmState.Copying(two, THERE, SECOND_HERE, CopyStage.DISKS, 0),
-                        "its second copy here is given up"),
+                        "stopping its secondary on this server"),
                 Arguments.of(
-                        new VmState.Lockstep(two, RIGHT, SECONDARY), "it goes on on server beta"),
+                        new VmState.Lockstep(two, RIGHT, SECONDARY), "switching over to server beta"),
                 Arguments.of(
                         new VmState.Lockstep(two, THERE, SECOND_HERE),
-                        "its second copy here is given up"),
+                        "stopping its secondary on this server"),
                 Arguments.of(
                         new VmState.GoingSolo(two, RIGHT, SECONDARY),
-                        "it lost its other server just now"),
-                Arguments.of(new VmState.Starting(wanted(), RIGHT), "it is being started"),
+                        "recovering from the loss of its other server"),
+                Arguments.of(new VmState.Starting(wanted(), RIGHT), "starting up"),
                 Arguments.of(
                         new VmState.Stopping(wanted(), RIGHT, false, true),
-                        "it is being shut down, to start elsewhere"),
+                        "shutting down to restart on another server"),
                 Arguments.of(
                         new VmState.Stopping(unwanted, RIGHT, false, false),
-                        "it is being shut down"),
+                        "shutting down"),
                 Arguments.of(
                         new VmState.BackingOff(wanted(), RIGHT, Duration.ofSeconds(1)),
-                        "it failed, and pauses before the next try"),
+                        "failed, waiting to retry"),
                 Arguments.of(
                         new VmState.FailingOver(wantedInFailover(), RIGHT),
-                        "the server is lost, and it starts elsewhere"),
+                        "failing over because this server is down"),
                 Arguments.of(
                         new VmState.Stopped(unwanted.giveUp(RIGHT)),
-                        "its earlier copy here is being ended"));
+                        "stopping its previous instance on this server"));
     }
 
     @ParameterizedTest
@@ -142,9 +142,9 @@ class DepartureTest {
 
         assertThat(of(live, new VmState.Starting(wanted(), RIGHT)))
                 .containsExactly(
-                        new Departure(first, true, "its memory is about to be given back"),
-                        new Departure(WEB, true, "it is being started"),
-                        new Departure(last, true, "its memory is about to be given back"));
+                        new Departure(first, true, "releasing its reserved memory"),
+                        new Departure(WEB, true, "starting up"),
+                        new Departure(last, true, "releasing its reserved memory"));
     }
 
     @Test

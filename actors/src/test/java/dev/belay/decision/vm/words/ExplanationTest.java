@@ -118,7 +118,7 @@ class ExplanationTest {
         assertThat(of(starting, BOTH)).isEqualTo("Starting on server alpha.");
         var outlook = new Outlook(Map.of(WEB, 3), Map.of());
         assertThat(Explanation.of(starting, BOTH.view().with(outlook)))
-                .startsWith("Waits for its turn to start on server alpha, as number 3");
+                .contains("Queued", "alpha", "position 3");
     }
 
     @ParameterizedTest
@@ -136,13 +136,13 @@ class ExplanationTest {
                         Explanation.of(
                                 new VmState.Copying(two, RIGHT, SECONDARY, CopyStage.DISKS, 7),
                                 view))
-                .contains("7 %. " + said)
-                .endsWith(" until it is protected.");
+                .contains("7%. " + said)
+                .endsWith(" until the VM is protected.");
         assertThat(
                         Explanation.of(
                                 new VmState.Copying(two, RIGHT, SECONDARY, CopyStage.MIGRATION, 7),
                                 view))
-                .endsWith(" until it goes on there.");
+                .endsWith(" until the migration completes.");
     }
 
     @Test
@@ -165,18 +165,18 @@ class ExplanationTest {
     @Test
     void whoseServerIsLostStartsElsewhereUnlessItsDisksAreOnlyThere() {
         assertThat(of(new FailingOver(wanted(), RIGHT), BOTH))
-                .startsWith("Server alpha is lost. The VM starts elsewhere");
+                .contains("alpha is down", "will restart on another server");
         assertThat(of(new FailingOver(paired(), RIGHT), BOTH))
-                .startsWith("Server alpha is lost, and no other one has the newest disks");
+                .contains("alpha is down", "no other server has up-to-date disks");
     }
 
     @Test
     void whatShallNotRunAgainIsNotSaidToStartElsewhere() {
         assertThat(of(new FailingOver(vm(Desired.STOPPED), RIGHT), BOTH))
-                .contains("does not start again", "counts as stopped")
-                .doesNotContain("elsewhere");
+                .contains("will not restart", "marked as stopped")
+                .doesNotContain("another server");
         assertThat(of(new FailingOver(wanted().desiring(Desired.STOPPED, true), RIGHT), BOTH))
-                .contains("it is deleted as soon as");
+                .contains("will be deleted");
     }
 
     @Test
@@ -192,7 +192,7 @@ class ExplanationTest {
 
                 assertThat(Explanation.protection(state, now.view()))
                         .isEqualTo(Protection.DEGRADED);
-                assertThat(of(state, now)).startsWith("Last known to run on");
+                assertThat(of(state, now)).startsWith("Last seen running");
                 assertThat(Explanation.isOnlyLastKnown(state, now.view())).isTrue();
                 assertThat(
                                 Explanation.isOnlyLastKnown(
@@ -208,8 +208,8 @@ class ExplanationTest {
         var disarmed = new ClusterView(silent.view().servers(), Optional.of(DISARMING), List.of());
         var running = new Running(wanted(), RIGHT);
 
-        assertThat(of(running, silent)).contains("it is fenced and the VM starts elsewhere");
-        assertThat(of(new Running(copied(), RIGHT), silent)).contains("so it is waited for");
+        assertThat(of(running, silent)).contains("will be fenced", "fail over");
+        assertThat(of(new Running(copied(), RIGHT), silent)).contains("must wait");
         assertThat(Explanation.of(running, disarmed)).contains("disarmed until");
     }
 
@@ -222,7 +222,7 @@ class ExplanationTest {
             var view = BOTH.view().with(new Votes(List.of(ALPHA, BETA, witness), silent));
             assertThat(Explanation.protection(running, view))
                     .isEqualTo(silent.isEmpty() ? Protection.PROTECTED : Protection.DEGRADED);
-            assertThat(Explanation.of(running, view).contains("witness does not answer"))
+            assertThat(Explanation.of(running, view).contains("witness is not responding"))
                     .isEqualTo(!silent.isEmpty());
         }
     }
@@ -232,9 +232,9 @@ class ExplanationTest {
         var full = List.of(new Refusal(BETA, "its disk is full.", true));
 
         assertThat(of(new Running(paired().pursuing(0, full), RIGHT), BOTH))
-                .contains("2048 MiB: beta: its disk is full. ");
+                .contains("2048 MiB (beta: its disk is full)");
         assertThat(of(new Running(copied().pursuing(0, full), RIGHT), BOTH))
-                .contains("a copy of its disks: beta: its disk is full. ");
+                .contains("mirror the disks (beta: its disk is full)");
     }
 
     @Test
@@ -243,18 +243,18 @@ class ExplanationTest {
         var running = new Running(wanted(), RIGHT);
         var alpha = view(ALPHA, I2, 4096);
 
-        assertThat(of(waiting, NOBODY)).contains("a first server");
-        assertThat(of(waiting, BOTH)).doesNotContain("a first server");
-        assertThat(of(running, context(alpha))).contains("There is no other server");
+        assertThat(of(waiting, NOBODY)).contains("first server");
+        assertThat(of(waiting, BOTH)).doesNotContain("first server");
+        assertThat(of(running, context(alpha))).contains("there is no other server");
         assertThat(of(running, context(alpha, view(BETA, I1, 1))))
-                .contains("No other server could take it now");
+                .contains("no other server can take over");
     }
 
     @Test
     void aLocalDiskIsToldToPinIt() {
         var vm = Vm.created(Samples.spec(WEB, DiskKind.LOCAL), Desired.RUNNING, Epoch.NONE).at(E7);
 
-        assertThat(of(new Running(vm.newestOn(ALPHA), RIGHT), BOTH)).contains("local disk pins it");
+        assertThat(of(new Running(vm.newestOn(ALPHA), RIGHT), BOTH)).contains("local disk pins");
     }
 
     @Test
