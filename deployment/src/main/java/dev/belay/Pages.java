@@ -13,7 +13,7 @@ public final class Pages {
             """
             .TH BELAY 1 "" "%s" "Belay"
             .SH NAME
-            belay \\- keeps virtual machines running when the servers under them fail
+            belay \\- high availability and fault tolerance for KVM virtual machines
             .SH SYNOPSIS
             .B belay
             .I command
@@ -22,13 +22,13 @@ public final class Pages {
             %s.SH FILES
             .TP
             .I /etc/belay/belay.conf
-            What a node has to know. An example lies beside it.
+            Node configuration. An example is in the same directory.
             .TP
             .I /var/lib/belay
-            The journal, and disks of VMs.
+            Cluster log and VM disks.
             .TP
             .I /run/belay
-            Sockets and logs of what runs.
+            Runtime sockets and logs.
             """;
 
     private Pages() {}

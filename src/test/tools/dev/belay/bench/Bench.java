@@ -11,7 +11,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "belay bench",
         mixinStandardHelpOptions = true,
-        description = "Measures Belay on this machine. All but scale need root.",
+        description = "Benchmark Belay on this machine. All benchmarks except scale require root.",
         subcommands = {FailoverBench.class, CostBench.class, ScaleBench.class, WorkloadBench.class})
 public final class Bench implements Runnable {
     @Spec private CommandSpec spec = CommandSpec.create();
@@ -20,7 +20,7 @@ public final class Bench implements Runnable {
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "what should be measured?");
+        throw new ParameterException(spec.commandLine(), "Missing benchmark name");
     }
 
     public static void main(String[] words) {

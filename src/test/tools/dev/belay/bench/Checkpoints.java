@@ -18,7 +18,7 @@ record Checkpoints(double seconds, long count, long diverged, long pausedMillis,
     static Checkpoints soFar(PairStage stage) {
         var figures = stage.vm().path("lockstep");
         if (!figures.isObject()) {
-            throw new LabException("nobody says what lockstep costs: " + stage.vm());
+            throw new LabException("the VM reports no lockstep statistics: " + stage.vm());
         }
         return new Checkpoints(
                 System.nanoTime() / 1e9,

@@ -102,7 +102,7 @@ final class Cost {
             }
         } catch (IOException | RuntimeException e) {
             failed++;
-            var pace = left.isEmpty() ? "the end" : left.removeFirst().words();
+            var pace = left.isEmpty() ? "cleanup" : left.removeFirst().words();
             plan.progress().say("%s FAILED: %s".formatted(pace, e));
         }
     }
@@ -112,7 +112,7 @@ final class Cost {
         plan.progress().say("checkpoints: " + pace.words());
         set(stage, pace, paced);
         stage.raise();
-        PairStage.await("what lockstep costs", () -> stage.vm().path("lockstep").isObject());
+        PairStage.await("lockstep statistics", () -> stage.vm().path("lockstep").isObject());
         Stage.sleep(SETTLING);
         if (pace.every().isEmpty()) {
             Requests.latencies(stage.address(), Output.IDENTICAL, GOVERNING);
@@ -144,7 +144,7 @@ final class Cost {
     private static <T> T required(Map<Output, T> all, Output output) {
         var one = all.get(output);
         if (one == null) {
-            throw new LabException("nothing was measured of " + output);
+            throw new LabException("no measurements for " + output);
         }
         return one;
     }

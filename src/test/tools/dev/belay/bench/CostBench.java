@@ -16,10 +16,10 @@ import picocli.CommandLine.Spec;
         name = "cost",
         mixinStandardHelpOptions = true,
         description = {
-            "Measures what level SYSTEM costs the clients of a guest, on a lab of two servers and a witness:",
-            "the same VM, in lockstep and then at level RESTART, with replies that both copies give alike",
-            "and with replies in which they differ, for several delays between checkpoints.",
-            "Takes less than four minutes; run it on a machine that does nothing else."
+            "Measure the overhead of level SYSTEM for clients, in a lab of two servers and a witness.",
+            "Compares the same VM in lockstep and at level RESTART, at several checkpoint intervals,",
+            "with both identical and diverging replies from the primary and secondary.",
+            "Takes less than four minutes. Run it on an idle machine."
         })
 final class CostBench implements Callable<Integer> {
     private static final String GOVERNED = "governed";
@@ -29,14 +29,14 @@ final class CostBench implements Callable<Integer> {
             names = "--runs",
             paramLabel = "N",
             defaultValue = "1",
-            description = "How often each delay is measured (default: ${DEFAULT-VALUE}).")
+            description = "Runs per checkpoint interval (default: ${DEFAULT-VALUE}).")
     private int runs;
 
     @Option(
             names = "--seconds",
             paramLabel = "N",
             defaultValue = "3",
-            description = "How long each measurement takes (default: ${DEFAULT-VALUE}).")
+            description = "Duration of each measurement (default: ${DEFAULT-VALUE}).")
     private int seconds;
 
     @Option(
@@ -45,16 +45,16 @@ final class CostBench implements Callable<Integer> {
             split = ",",
             defaultValue = "governed,20,100,500,2000",
             description =
-                    "Delays between checkpoints in ms, and 'governed' for what Belay sets by itself (default: ${DEFAULT-VALUE}).")
+                    "Checkpoint intervals in ms, or 'governed' for the adaptive interval (default: ${DEFAULT-VALUE}).")
     private List<String> every = List.of();
 
     @Option(
             names = "--tunnel",
             description =
-                    "Measure what encryption between the nodes costs instead: a mirrored write, a checkpoint and a failover, without it and with it.")
+                    "Instead, measure the overhead of cluster encryption on mirrored writes, checkpoints and failover.")
     private boolean tunnel;
 
-    @Option(names = "--json", description = "Print the figures as JSON, with every value.")
+    @Option(names = "--json", description = "Print the results as JSON, including all samples.")
     private boolean json;
 
     @Spec private CommandSpec spec = CommandSpec.create();
@@ -62,7 +62,7 @@ final class CostBench implements Callable<Integer> {
     @Override
     public Integer call() {
         if (runs < 1 || seconds < 1) {
-            throw refused("--runs and --seconds take a number from 1 on");
+            throw refused("--runs and --seconds must be at least 1");
         }
         if (tunnel) {
             var costs =
@@ -93,7 +93,7 @@ final class CostBench implements Callable<Integer> {
         int millis = word.matches("\\d{1,5}") ? Integer.parseInt(word) : 0;
         if (millis < 1 || millis > MOST_MILLIS) {
             throw refused(
-                    "--every takes '%s' and numbers from 1 to %d, not '%s'"
+                    "--every must be '%s' or a number from 1 to %d, not '%s'"
                             .formatted(GOVERNED, MOST_MILLIS, word));
         }
         return new Cost.Pace(Optional.of(Duration.ofMillis(millis)));

@@ -113,7 +113,7 @@ record CostFigures(List<Row> rows, int failed) {
     }
 
     String table() {
-        return "RESTART : SYSTEM (and what that is in multiples)\n"
+        return "RESTART : SYSTEM (ratio)\n"
                 + Columns.text(2, HEAD, rows.stream().map(Row::cells).toList());
     }
 

@@ -69,7 +69,7 @@ final class Crowd {
         for (long number = 1; System.nanoTime() < end; number++) {
             var asked = System.nanoTime();
             if (!conversation.ask(number)) {
-                throw new IOException("another reply than expected");
+                throw new IOException("unexpected reply");
             }
             took.add((System.nanoTime() - asked) / 1e6);
             Thread.sleep(work.pause());
@@ -90,10 +90,10 @@ final class Crowd {
             }
             return done;
         } catch (ExecutionException e) {
-            throw new LabException("a client was not served: " + e.getCause(), e);
+            throw new LabException("a client request failed: " + e.getCause(), e);
         } catch (CancellationException e) {
             throw new LabException(
-                    "a client was not served within " + PATIENCE.toMinutes() + " min", e);
+                    "a client timed out after " + PATIENCE.toMinutes() + " min", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new LabException("interrupted", e);

@@ -68,7 +68,7 @@ final class DiskLines implements AutoCloseable {
             return socket;
         } catch (IOException e) {
             throw new LabException(
-                    "no connection to the disk of the guest at " + address + ": " + e, e);
+                    "cannot connect to the guest's disk service at " + address + ": " + e, e);
         }
     }
 
@@ -111,7 +111,7 @@ final class DiskLines implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (IOException e) {
-            throw new LabException("the connection to the guest's disk cannot be closed", e);
+            throw new LabException("cannot close the connection to the guest's disk service", e);
         }
     }
 
@@ -148,7 +148,7 @@ final class DiskLines implements AutoCloseable {
             var words = ask(fresh, "?").split(" ", 2);
             return account.compare(Long.parseLong(words[0]), words[1]);
         } catch (IOException | NumberFormatException e) {
-            throw new LabException("the guest does not say what is on its disk: " + e, e);
+            throw new LabException("cannot query the guest's disk contents: " + e, e);
         }
     }
 

@@ -18,8 +18,8 @@ import picocli.CommandLine.Spec;
         name = "failover",
         mixinStandardHelpOptions = true,
         description = {
-            "Measures failovers on a lab of two servers and a witness, and what Belay costs at rest.",
-            "All of it takes an hour and a half; run it on a machine that does nothing else.",
+            "Measure failover times and idle resource usage in a lab of two servers and a witness.",
+            "A full run takes 90 minutes. Run it on an idle machine.",
             "Names for --only: server, server-fenced, processes, processes-fenced, client, qemu, node,",
             "lockstep, lockstep-processes, lockstep-server, lockstep-server-led, lockstep-cut,",
             "lockstep-pause, component, mirrored-write, maintenance, load, rest, start, journal."
@@ -28,15 +28,15 @@ final class FailoverBench implements Callable<Integer> {
     private static final List<Benchmark> ALL =
             List.of(
                     new Benchmark("start", "lab up", Quiet::start),
-                    new Benchmark("rest", "nodes at rest", Quiet::rest),
+                    new Benchmark("rest", "idle nodes", Quiet::rest),
                     new Benchmark("qemu", "QEMU killed", ProcessLoss::qemu),
                     new Benchmark("node", "node process killed", ProcessLoss::node),
                     new Benchmark("server", "power cut", ServerLoss::powerCut),
-                    new Benchmark("server-fenced", "power cut, agent", ServerLoss::powerCutFenced),
+                    new Benchmark("server-fenced", "power cut, with fence agent", ServerLoss::powerCutFenced),
                     new Benchmark("processes", "all processes killed", ServerLoss::processes),
                     new Benchmark(
                             "processes-fenced",
-                            "all processes killed, agent",
+                            "all processes killed, with fence agent",
                             ServerLoss::processesFenced),
                     new Benchmark("client", "power cut, seen by a client", ServerLoss::client),
                     lockstep("lockstep", LockstepFault.QEMU),
@@ -44,41 +44,41 @@ final class FailoverBench implements Callable<Integer> {
                     lockstep("lockstep-server", LockstepFault.POWER_CUT),
                     new Benchmark(
                             "lockstep-server-led",
-                            "in lockstep: power of the primary's server cut, it led the journal",
+                            "in lockstep: power cut on the primary's server while it is the Raft leader",
                             LockstepLoss.ofTheLeader(LockstepFault.POWER_CUT)),
                     lockstep("lockstep-cut", LockstepFault.CUT),
                     lockstep("lockstep-pause", LockstepFault.PAUSE),
-                    new Benchmark("component", "a disk or an uplink fails", PartLoss::figures),
+                    new Benchmark("component", "disk or uplink failure", PartLoss::figures),
                     new Benchmark(
                             "mirrored-write",
-                            "a write to a disk with a copy, and to one without",
+                            "write latency with and without mirroring",
                             PartLoss::cost),
-                    new Benchmark("maintenance", "a server is emptied", ServerEmptied::figures),
-                    new Benchmark("journal", "a journal write", JournalBench::figures),
+                    new Benchmark("maintenance", "server evacuation", ServerEmptied::figures),
+                    new Benchmark("journal", "cluster log write", JournalBench::figures),
                     new Benchmark("load", "two busy cores", Quiet::load));
 
     @Option(
             names = "--runs",
             paramLabel = "N",
             defaultValue = "10",
-            description = "How often each fault happens (default: ${DEFAULT-VALUE}).")
+            description = "Runs per fault (default: ${DEFAULT-VALUE}).")
     private int runs;
 
     @Option(
             names = "--minutes",
             paramLabel = "N",
             defaultValue = "10",
-            description = "How long the cores are kept busy (default: ${DEFAULT-VALUE}).")
+            description = "Duration of the CPU load test (default: ${DEFAULT-VALUE}).")
     private int minutes;
 
     @Option(
             names = "--only",
             paramLabel = "NAME",
             split = ",",
-            description = "Measure only these, names separated by commas.")
+            description = "Comma-separated list of benchmarks to run.")
     private List<String> only = List.of();
 
-    @Option(names = "--json", description = "Print the figures as JSON, with every value.")
+    @Option(names = "--json", description = "Print the results as JSON, including all samples.")
     private boolean json;
 
     @Spec private CommandSpec spec = CommandSpec.create();
@@ -91,7 +91,7 @@ final class FailoverBench implements Callable<Integer> {
     public Integer call() {
         if (runs < 1 || minutes < 1) {
             throw new ParameterException(
-                    spec.commandLine(), "--runs and --minutes take a number from 1 on");
+                    spec.commandLine(), "--runs and --minutes must be at least 1");
         }
         var chosen = chosen();
         var plan = new Benchmark.Plan(runs, Duration.ofMinutes(minutes), new Elapsed(System.err));
@@ -118,7 +118,7 @@ final class FailoverBench implements Callable<Integer> {
         for (var name : only) {
             if (!names.contains(name)) {
                 throw new ParameterException(
-                        spec.commandLine(), "there is no '" + name + "' to measure");
+                        spec.commandLine(), "unknown benchmark '" + name + "'");
             }
         }
         return ALL.stream()

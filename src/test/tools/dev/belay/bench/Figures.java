@@ -18,7 +18,7 @@ final class Figures {
     static String table(List<Figure> figures) {
         var text = new StringBuilder();
         text.append(
-                ROW.formatted("WHAT", "MEDIAN", "P99", "MAX", "N", "BAR", "P99 BAR", "").strip());
+                ROW.formatted("MEASUREMENT", "MEDIAN", "P99", "MAX", "N", "TARGET", "P99 TARGET", "").strip());
         for (var figure : figures) {
             var bar = bar(figure, figure.bar());
             var p99Bar = bar(figure, figure.p99Bar());

@@ -65,14 +65,14 @@ public final class JournalBench {
     private JournalBench() {}
 
     static List<Figure> figures(Benchmark.Plan plan) {
-        plan.progress().say("writing %d events, one after the other".formatted(MEASURED));
+        plan.progress().say("writing %d events sequentially".formatted(MEASURED));
         try {
             var report = report();
             return List.of(
                     figure("a journal write, three voters on this disk", report.writes()),
                     figure("... beside it: a bare fsync on this disk", report.fsync()));
         } catch (Exception e) {
-            throw new LabException("cannot measure the journal: " + e.getMessage(), e);
+            throw new LabException("cannot benchmark the cluster log: " + e.getMessage(), e);
         }
     }
 
@@ -243,10 +243,10 @@ public final class JournalBench {
     public static void main(String[] arguments) throws Exception {
         var report = arguments.length > 0 ? report(Path.of(arguments[0])) : report();
         System.out.printf(
-                "%d events of %d bytes, one after the other, %d voters%n",
+                "%d sequential events of %d bytes, %d voters%n",
                 report.events(), EVENT_BYTES, report.voters());
         System.out.println("              median ms    p99 ms  longest ms");
-        print("journal write", report.writes());
+        print("log write", report.writes());
         print("bare fsync", report.fsync());
     }
 

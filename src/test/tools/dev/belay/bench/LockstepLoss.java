@@ -129,7 +129,7 @@ final class LockstepLoss {
             inARow = inOneLab() ? 0 : inARow + 1;
         }
         if (inARow == GIVE_UP) {
-            plan.progress().say(GIVE_UP + " labs in a row gave nothing; no more runs are tried");
+            plan.progress().say(GIVE_UP + " consecutive labs produced no results; skipping the remaining runs");
         }
     }
 
@@ -200,7 +200,7 @@ final class LockstepLoss {
                 stage.letPrimaryLead();
             } else {
                 PairStage.await(
-                        "the journal to be led from elsewhere", () -> !stage.primaryLeads());
+                        "another node to become the Raft leader", () -> !stage.primaryLeads());
             }
             Stage.sleep(SETTLING);
             if (stage.isInLockstep() && stage.primaryLeads() == led) {
@@ -208,8 +208,8 @@ final class LockstepLoss {
             }
         }
         throw new LabException(
-                "the VM was not in lockstep, with the journal led from %s, for two seconds"
-                        .formatted(led ? "its server" : "elsewhere"));
+                "the VM did not stay in lockstep for two seconds with the Raft leader %s"
+                        .formatted(led ? "on its server" : "elsewhere"));
     }
 
     private Run lose(PairStage stage, SteadyClient client, DiskLines lines) {
@@ -218,17 +218,17 @@ final class LockstepLoss {
         Instant at;
         double fresh;
         try (var probes = new Probes(stage.address())) {
-            PairStage.await("fresh answers", () -> probes.count() > STRANGERS);
+            PairStage.await("replies on new connections", () -> probes.count() > STRANGERS);
             client.forget();
             at = fault.happen(stage, primary);
             var over = System.nanoTime();
             var began = over - Duration.between(at, Instant.now()).toNanos();
-            PairStage.await("a fresh answer", () -> probes.again(began, over).isPresent());
+            PairStage.await("a reply on a new connection", () -> probes.again(began, over).isPresent());
             fresh = (probes.again(began, over).orElseThrow() - began) / 1e6;
         }
         var held = client.seenSoon().longest().toNanos() / 1e6;
         PairStage.await(
-                "its report",
+                "the failover report",
                 () ->
                         stage.vm().path("failovers").asInt() > failovers
                                 && stage.report().path("to").isTextual());
@@ -245,11 +245,11 @@ final class LockstepLoss {
         var again = millis(back, Instant.now());
         var seen = client.seenSoon();
         if (!seen.isFlawless()) {
-            throw new LabException("the client noticed it: " + seen);
+            throw new LabException("the client lost its connection or got an incorrect reply: " + seen);
         }
         if (lines.broken().isPresent()) {
             throw new LabException(
-                    "the client that writes to the disk noticed it: " + lines.broken().get());
+                    "the disk writer lost its connection: " + lines.broken().get());
         }
         var stall = seen.longest().toNanos() / 1e6;
         var run = new Run(millis(at, opened), fresh, held, again, stall, decided(report));
@@ -265,7 +265,7 @@ final class LockstepLoss {
         try (var lines = Files.lines(lab.log(winner))) {
             return NodeLog.heard(lines, Stage.VM, since)
                     .orElseThrow(() ->
-                            new LabException(winner + " does not say when the output was opened"));
+                            new LabException(winner + " did not log when the VM started serving clients"));
         } catch (IOException | UncheckedIOException e) {
             throw new LabException("cannot read the log of " + winner + ": " + e.getMessage(), e);
         }
@@ -278,7 +278,7 @@ final class LockstepLoss {
     private void tell(String primary, Run run, Instant at, JsonNode report) {
         plan.progress()
                 .say(
-                        "run %d of %d: %s lost: output open after %.0f ms, fresh answer %.0f ms, longest wait %.0f ms; again in lockstep after %.0f ms, longest wait meanwhile %.0f ms"
+                        "run %d of %d: %s failed: serving clients after %.0f ms, new connection after %.0f ms, longest wait %.0f ms; lockstep restored after %.0f ms, longest wait during sync %.0f ms"
                                 .formatted(
                                         runs.size() + failed + 1,
                                         plan.runs(),

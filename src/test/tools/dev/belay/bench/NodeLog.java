@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 /** What a node of the lab writes into its log, by the clock that it shares with the benchmark. */
 final class NodeLog {
     private static final Pattern HEARD =
-            Pattern.compile("(\\S+) INFO .* (\\S+) \\S+ on \\S+ is heard from here on");
+            Pattern.compile("(\\S+) INFO .* (\\S+) \\S+ on \\S+ is now serving clients");
 
     private NodeLog() {}
 

@@ -33,7 +33,7 @@ final class PairStage implements AutoCloseable {
     }
 
     static PairStage set(String level, TestVm.Disk disk, LabOptions.Progress progress) {
-        progress.say("bringing up a lab, and a VM with a disk that is " + disk);
+        progress.say("starting a lab and a VM with disk kind " + disk);
         var vm = TestVm.of(Stage.VM).withLevel(level).withDisk(disk).withAwait(PATIENCE);
         return set(lab -> lab.vm(vm).address());
     }
@@ -66,7 +66,7 @@ final class PairStage implements AutoCloseable {
     }
 
     JsonNode vm() {
-        return lab.get(PATH).orElseThrow(() -> new LabException("the VM is gone"));
+        return lab.get(PATH).orElseThrow(() -> new LabException("the VM no longer exists"));
     }
 
     String primary() {
@@ -83,7 +83,7 @@ final class PairStage implements AutoCloseable {
         return lab.qemus(Stage.VM).stream()
                 .filter(qemu -> qemu.node().equals(server))
                 .findFirst()
-                .orElseThrow(() -> new LabException(server + " runs no QEMU of the VM"))
+                .orElseThrow(() -> new LabException(server + " has no QEMU process for the VM"))
                 .pid();
     }
 
@@ -101,7 +101,7 @@ final class PairStage implements AutoCloseable {
      */
     void awaitLockstepOn(String server) {
         await(
-                "lockstep, with the VM on " + server,
+                "lockstep with the primary on " + server,
                 () -> {
                     var vm = vm();
                     return vm.path("state").asText().equals("Lockstep")
@@ -124,15 +124,15 @@ final class PairStage implements AutoCloseable {
     void letPrimaryLead() {
         for (int tries = 0; !primaryLeads(); tries++) {
             if (tries == LEADER_TRIES) {
-                throw new LabException(primary() + " does not become the journal's leader");
+                throw new LabException(primary() + " did not become the Raft leader");
             }
-            await("a leader of the journal", () -> lab.nodes().contains(leader()));
+            await("a Raft leader", () -> lab.nodes().contains(leader()));
             var leader = leader();
             if (lab.servers().contains(leader)) {
                 switchOver();
             } else {
                 lab.crash(leader);
-                await("another leader", () -> lab.servers().contains(leader()));
+                await("a new leader", () -> lab.servers().contains(leader()));
                 lab.awaitReady(leader, PATIENCE);
             }
             awaitLockstep();
@@ -142,7 +142,7 @@ final class PairStage implements AutoCloseable {
     private void switchOver() {
         var first = primary();
         lab.post(PATH + "/switchover");
-        await("the other server to go on", () -> !primary().equals(first));
+        await("the other server to take over", () -> !primary().equals(first));
     }
 
     /** Raises the VM onto two servers, whatever its guest does meanwhile. */
@@ -155,7 +155,7 @@ final class PairStage implements AutoCloseable {
     void lower() {
         protect("restart");
         await(
-                "the VM to run on one server only, with a copy of its disk on the other",
+                "the VM to leave lockstep and mirror its disk",
                 () ->
                         vm().path("state").asText().equals("Running")
                                 && vm().path("secondary").isTextual()
@@ -166,7 +166,7 @@ final class PairStage implements AutoCloseable {
     void restartGuest() {
         lower();
         lab.post(PATH + "/stop?kill=true");
-        await("the VM to be stopped", () -> vm().path("state").asText().equals("Stopped"));
+        await("the VM to stop", () -> vm().path("state").asText().equals("Stopped"));
         lab.post(PATH + "/start");
         lab.awaitGuest(address, PATIENCE);
     }
@@ -174,7 +174,7 @@ final class PairStage implements AutoCloseable {
     /** Asks for the level until the VM has it: asking again changes nothing. */
     private void protect(String level) {
         await(
-                "the VM to be wanted at level " + level,
+                "the VM to be set to level " + level,
                 () -> {
                     lab.post(PATH + "/protect?level=" + level);
                     return vm().path("level").asText().equalsIgnoreCase(level);
@@ -191,15 +191,15 @@ final class PairStage implements AutoCloseable {
                 }
             } catch (LabException e) {
                 // No node takes questions at the moment; that is what is waited out.
-                last = "; at last: " + e.getMessage();
+                last = "; last error: " + e.getMessage();
             }
             if (System.nanoTime() > deadline) {
                 throw new LabException(
-                        "waited for "
+                        "timed out waiting for "
                                 + what
-                                + " for "
+                                + " after "
                                 + PATIENCE.toSeconds()
-                                + " s, in vain"
+                                + " s"
                                 + last);
             }
             Stage.sleep(LOOK);

@@ -56,12 +56,12 @@ final class PartLoss {
                     client.forget();
                     lines.forget();
                     stage.lab().fail(server, loss.fault);
-                    PairStage.await("the VM to do without it", () -> doesWithout(stage, server));
+                    PairStage.await("the VM to stop using the degraded server", () -> doesWithout(stage, server));
                     written.add(lines.longestMillis());
                     answered.add(client.seenSoon().longest().toNanos() / 1e6);
                     plan.progress()
                             .say(
-                                    "run %d of %d: %s of %s: longest write %.0f ms, longest reply %.0f ms"
+                                    "run %d of %d: %s on %s: slowest write %.0f ms, slowest reply %.0f ms"
                                             .formatted(
                                                     run,
                                                     plan.runs(),
@@ -76,7 +76,7 @@ final class PartLoss {
                 }
                 var seen = client.seen();
                 if (seen.broken().isPresent() || lines.broken().isPresent()) {
-                    throw new LabException("a client noticed it: " + seen + lines.broken());
+                    throw new LabException("a client lost its connection: " + seen + lines.broken());
                 }
                 wrong = seen.wrong();
             }
@@ -124,7 +124,7 @@ final class PartLoss {
 
     private static void awaitCopy(PairStage stage) {
         PairStage.await(
-                "a copy of its disk",
+                "the disk to be mirrored",
                 () ->
                         stage.vm().path("state").asText().equals("Running")
                                 && stage.vm().path("secondary").isTextual());

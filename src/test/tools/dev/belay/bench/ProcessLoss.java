@@ -31,12 +31,12 @@ final class ProcessLoss {
                 var now = stage.qemu().node();
                 if (!now.equals(old.node())) {
                     throw new LabException(
-                            "QEMU was killed on %s and started on %s, not there again"
+                            "QEMU was killed on %s but restarted on a different server, %s"
                                     .formatted(old.node(), now));
                 }
                 plan.progress()
                         .say(
-                                "QEMU killed on %s, started again after %.0f ms"
+                                "QEMU killed on %s, restarted after %.0f ms"
                                         .formatted(now, times.getLast()));
                 stage.deleteVm();
             }
@@ -65,7 +65,7 @@ final class ProcessLoss {
                 disturbed += same ? 0 : 1;
                 plan.progress()
                         .say(
-                                "node process of %s killed: ready after %.0f ms, VM %s"
+                                "node process on %s killed: ready after %.0f ms, VM %s"
                                         .formatted(
                                                 qemu.node(),
                                                 ready.getLast(),

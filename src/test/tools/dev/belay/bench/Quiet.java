@@ -28,7 +28,7 @@ final class Quiet {
             Stage.sleep(BEFORE_REST);
             var jvms = jvms(stage.lab());
             var before = jvms.stream().map(Quiet::cpuSeconds).toList();
-            plan.progress().say("measuring the nodes at rest for " + SAMPLE.toSeconds() + " s");
+            plan.progress().say("measuring idle nodes for " + SAMPLE.toSeconds() + " s");
             var began = System.nanoTime();
             Stage.sleep(SAMPLE);
             var seconds = (System.nanoTime() - began) / 1e9;
@@ -124,7 +124,7 @@ final class Quiet {
                             Long.toString(time.toSeconds() + REPORT.toSeconds()))
                     .start();
         } catch (IOException e) {
-            throw new LabException("cannot keep a core busy: " + e.getMessage(), e);
+            throw new LabException("cannot generate CPU load: " + e.getMessage(), e);
         }
     }
 

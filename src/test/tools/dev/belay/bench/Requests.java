@@ -77,7 +77,7 @@ final class Requests {
                                     ? answer.split(" ").length == 3
                                     : answer.equals(asked + " " + line));
             if (!fits) {
-                throw new IOException("'" + line + "' was answered with '" + answer + "'");
+                throw new IOException("'" + line + "' got the unexpected reply '" + answer + "'");
             }
             return took;
         }
@@ -146,6 +146,6 @@ final class Requests {
     }
 
     private static LabException failed(Output output, Throwable why) {
-        return new LabException("the guest failed a client on port " + output.port + ": " + why);
+        return new LabException("a request to the guest failed on port " + output.port + ": " + why);
     }
 }

@@ -17,10 +17,10 @@ import picocli.CommandLine.Spec;
         name = "scale",
         mixinStandardHelpOptions = true,
         description = {
-            "Measures what grows with the number of VMs, on two servers and a witness on this machine.",
-            "Their hypervisor is simulated: no guest runs, and everything else is real. 200 VMs run at most,",
-            "the others are stopped. Nothing may grow faster than the number of VMs: that is the bar.",
-            "Takes about ten minutes; run it on a machine that does nothing else. Needs no root."
+            "Measure how Belay scales with the number of VMs, on two local servers and a witness.",
+            "Only the hypervisor is simulated, so no guests boot. Up to 200 VMs are running and the rest",
+            "are stopped. The target is at most linear growth.",
+            "Takes about ten minutes. Run it on an idle machine. Does not require root."
         })
 final class ScaleBench implements Callable<Integer> {
     private static final int MOST_VMS = 5000;
@@ -31,17 +31,17 @@ final class ScaleBench implements Callable<Integer> {
             split = ",",
             defaultValue = "10,100,1000,5000",
             description =
-                    "Numbers of VMs, each in a cluster of its own (default: ${DEFAULT-VALUE}).")
+                    "VM counts to test, each in a new cluster (default: ${DEFAULT-VALUE}).")
     private List<Integer> vms = List.of();
 
     @Option(
             names = "--seconds",
             paramLabel = "N",
             defaultValue = "30",
-            description = "How long nodes are watched at rest (default: ${DEFAULT-VALUE}).")
+            description = "Duration of the idle measurement (default: ${DEFAULT-VALUE}).")
     private int seconds;
 
-    @Option(names = "--json", description = "Print the figures as JSON, with every value.")
+    @Option(names = "--json", description = "Print the results as JSON, including all samples.")
     private boolean json;
 
     @Spec private CommandSpec spec = CommandSpec.create();
@@ -51,7 +51,7 @@ final class ScaleBench implements Callable<Integer> {
         if (seconds < 1 || vms.stream().anyMatch(n -> n < 1 || n > MOST_VMS)) {
             throw new ParameterException(
                     spec.commandLine(),
-                    "--seconds takes a number from 1 on, and --vms numbers from 1 to " + MOST_VMS);
+                    "--seconds must be at least 1, and --vms between 1 and " + MOST_VMS);
         }
         var progress = new Elapsed(System.err);
         var figures =

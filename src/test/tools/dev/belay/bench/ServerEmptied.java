@@ -26,14 +26,14 @@ final class ServerEmptied {
                 var client = new SteadyClient(stage.address())) {
             for (int run = 1; run <= plan.runs(); run++) {
                 PairStage.await(
-                        "the next failure to be covered",
+                        "the VM to be protected",
                         () -> stage.vm().path("protection").asText().equals("PROTECTED"));
                 var server = stage.primary();
                 client.forget();
                 var began = System.nanoTime();
                 stage.lab().post("/api/v1/servers/" + server + "/maintenance");
                 PairStage.await(
-                        server + " to be empty",
+                        server + " to be evacuated",
                         () ->
                                 stage.lab()
                                         .get("/api/v1/servers/" + server)
@@ -46,7 +46,7 @@ final class ServerEmptied {
                 stage.lab().post("/api/v1/servers/" + server + "/activate");
                 plan.progress()
                         .say(
-                                "run %d of %d: %s empty after %.0f ms, longest wait %.0f ms"
+                                "run %d of %d: %s evacuated after %.0f ms, longest wait %.0f ms"
                                         .formatted(
                                                 run,
                                                 plan.runs(),
@@ -56,7 +56,7 @@ final class ServerEmptied {
             }
             var seen = client.seen();
             if (seen.broken().isPresent()) {
-                throw new LabException("the client noticed it: " + seen);
+                throw new LabException("the client lost its connection: " + seen);
             }
             wrong = seen.wrong();
         }

@@ -106,7 +106,7 @@ final class ServerLoss {
                                 "%s: %s%s, %.0f ms",
                                 what,
                                 victim,
-                                leads ? " (led the journal)" : "",
+                                leads ? " (Raft leader)" : "",
                                 took));
         // The agent may have cut its power meanwhile: then it is off, else only its processes are.
         stage.lab().start(victim);
@@ -131,7 +131,7 @@ final class ServerLoss {
                                     seen.lastBeforeSilence().orElseThrow(),
                                     seen.firstAfterMark().orElseThrow());
                     silences.add(silence.toNanos() / 1e6);
-                    plan.progress().say("a client heard nothing for " + silence.toMillis() + " ms");
+                    plan.progress().say("downtime seen by the client: " + silence.toMillis() + " ms");
                     stage.lab().start(victim);
                 }
             }

@@ -49,7 +49,7 @@ final class Stage implements AutoCloseable {
     }
 
     static Stage set(LabOptions options, LabOptions.Progress progress) {
-        progress.say("bringing up a lab");
+        progress.say("starting a lab");
         return new Stage(Lab.up(options), progress);
     }
 
@@ -70,7 +70,7 @@ final class Stage implements AutoCloseable {
 
     void deleteVm() {
         lab.delete("/api/v1/vms/" + VM + "?force=true");
-        await("the VM to be gone", () -> vm().isEmpty() && lab.qemus(VM).isEmpty());
+        await("the VM to be deleted", () -> vm().isEmpty() && lab.qemus(VM).isEmpty());
     }
 
     Optional<JsonNode> vm() {
@@ -101,7 +101,7 @@ final class Stage implements AutoCloseable {
     Lab.Qemu qemu() {
         var found = lab.qemus(VM);
         if (found.size() != 1) {
-            throw new LabException("the VM should have one QEMU, but has " + found);
+            throw new LabException("the VM must have exactly one QEMU process, found " + found);
         }
         return found.getFirst();
     }
@@ -110,7 +110,7 @@ final class Stage implements AutoCloseable {
     double untilAnother(Lab.Qemu old, Instant fault) {
         var started =
                 awaited(
-                        "another QEMU",
+                        "a new QEMU process",
                         () ->
                                 lab.qemus(VM).stream()
                                         .filter(qemu -> !qemu.equals(old))
@@ -132,16 +132,16 @@ final class Stage implements AutoCloseable {
         others.forEach(this::crash);
         for (int tries = 0; !leader().equals(server); tries++) {
             if (tries == LEADER_TRIES) {
-                throw new LabException(server + " does not become the journal's leader");
+                throw new LabException(server + " did not become the Raft leader");
             }
             crash(leader());
         }
-        progress.say(server + " leads the journal now");
+        progress.say(server + " is now the Raft leader");
     }
 
     private void crash(String node) {
         lab.crash(node);
-        await("a new process of " + node, () -> ready(node));
+        await("a new node process on " + node, () -> ready(node));
         settle();
     }
 
@@ -170,12 +170,12 @@ final class Stage implements AutoCloseable {
                 }
             } catch (LabException e) {
                 // No node takes questions at the moment; that is what is waited out.
-                last = "; at last: " + e.getMessage();
+                last = "; last error: " + e.getMessage();
             }
             sleep(LOOK);
         }
         throw new LabException(
-                "waited for " + what + " for " + PATIENCE.toSeconds() + " s, in vain" + last);
+                "timed out waiting for " + what + " after " + PATIENCE.toSeconds() + " s" + last);
     }
 
     static void sleep(Duration time) {

@@ -38,11 +38,11 @@ final class TunnelCost {
     static List<Figure> measure(int runs, Duration time, LabOptions.Progress progress) {
         try (var stage = PairStage.set("RESTART", progress)) {
             var cost = new TunnelCost(stage, time, progress);
-            var readable = cost.part("readable", runs);
+            var readable = cost.part("unencrypted", runs);
             progress.say("encrypting");
             stage.lab().post(ENCRYPTION);
             PairStage.await(
-                    "all nodes to speak encrypted",
+                    "all nodes to enable encryption",
                     () ->
                             stage.lab()
                                     .get(ENCRYPTION)
@@ -61,7 +61,7 @@ final class TunnelCost {
 
     /** Each two figures that belong together, and the second as a multiple of the first. */
     static String table(List<Figure> figures) {
-        var text = new StringBuilder("readable : encrypted (and what that is in multiples)");
+        var text = new StringBuilder("unencrypted : encrypted (ratio)");
         for (int i = 0; i + 1 < figures.size(); i += 2) {
             text.append(
                     "\n%-24s  %s ms"
@@ -85,7 +85,7 @@ final class TunnelCost {
             var before = Checkpoints.soFar(stage);
             Requests.latencies(stage.address(), Output.DIVERGING, time);
             part.pauses().add(Checkpoints.since(before, stage).pauseMillis());
-            progress.say(how + ": a power cut");
+            progress.say(how + ": power cut");
             part.gaps().add(gap());
             stage.lower();
         }
@@ -94,7 +94,7 @@ final class TunnelCost {
 
     private void awaitCopy() {
         PairStage.await(
-                "a copy of the VM's disk on the other server",
+                "the disk to be mirrored",
                 () -> stage.vm().path("secondary").isTextual());
         Stage.sleep(SETTLING);
     }
@@ -104,7 +104,7 @@ final class TunnelCost {
             Stage.sleep(time);
             lines.broken()
                     .ifPresent(why -> {
-                        throw new LabException("the guest's disk does not answer: " + why);
+                        throw new LabException("the guest's disk service is not responding: " + why);
                     });
             return lines.took();
         }
@@ -117,7 +117,7 @@ final class TunnelCost {
             lines.forget();
             var at = System.nanoTime();
             stage.lab().kill(first);
-            PairStage.await("the other server to go on", () -> !stage.primary().equals(first));
+            PairStage.await("the other server to take over", () -> !stage.primary().equals(first));
             Stage.sleep(SETTLING);
             lines.broken()
                     .ifPresent(why -> {

@@ -199,7 +199,7 @@ final class VoterLab implements AutoCloseable {
     String calmLeader() {
         awaitTrue(
                 () ->
-                        "all voters agree on a leader and answer; they said:\n"
+                        "all voters to respond and agree on a leader; their logs:\n"
                                 + String.join("\n", said()),
                 this::isCalm);
         return leaders.getOrDefault(names.getFirst(), "");
@@ -229,7 +229,7 @@ final class VoterLab implements AutoCloseable {
         while (!condition.getAsBoolean()) {
             if (System.nanoTime() > until) {
                 throw new IllegalStateException(
-                        "Waited %s in vain: %s".formatted(PATIENCE, what.get()));
+                        "Timed out after %s waiting for %s".formatted(PATIENCE, what.get()));
             }
             pause(Duration.ofMillis(20));
         }

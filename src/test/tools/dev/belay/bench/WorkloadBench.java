@@ -17,10 +17,10 @@ import picocli.CommandLine.Spec;
         name = "workload",
         mixinStandardHelpOptions = true,
         description = {
-            "Measures real programs at levels RESTART and SYSTEM: nginx, PostgreSQL, OpenSSH and Samba in one",
-            "VM, on a lab of two servers and a witness. At the end a server loses its power under load.",
-            "Takes ten minutes, and some more when it makes the guest; run it on a machine that does",
-            "nothing else.",
+            "Benchmark nginx, PostgreSQL, OpenSSH and Samba in one VM at levels RESTART and SYSTEM.",
+            "Uses a lab of two servers and a witness, and finishes with a power cut under load.",
+            "Takes ten minutes, or a few more if the guest image must be built.",
+            "Run it on an idle machine.",
             "Names for --only: http, http-100k, https, https-new, database-read, database, ssh, ssh-key,",
             "scp, smb, power-cut."
         })
@@ -31,17 +31,17 @@ final class WorkloadBench implements Callable<Integer> {
             names = "--seconds",
             paramLabel = "N",
             defaultValue = "4",
-            description = "How long each measurement takes (default: ${DEFAULT-VALUE}).")
+            description = "Duration of each measurement (default: ${DEFAULT-VALUE}).")
     private int seconds;
 
     @Option(
             names = "--only",
             paramLabel = "NAME",
             split = ",",
-            description = "Measure only these, names separated by commas.")
+            description = "Comma-separated list of benchmarks to run.")
     private List<String> only = List.of();
 
-    @Option(names = "--json", description = "Print the figures as JSON, with every value.")
+    @Option(names = "--json", description = "Print the results as JSON, including all samples.")
     private boolean json;
 
     @Spec private CommandSpec spec = CommandSpec.create();
@@ -49,13 +49,13 @@ final class WorkloadBench implements Callable<Integer> {
     @Override
     public Integer call() {
         if (seconds < 1) {
-            throw refused("--seconds takes a number from 1 on");
+            throw refused("--seconds must be at least 1");
         }
         var unknown = new HashSet<>(only);
         unknown.remove(POWER_CUT);
         Stream.of(Workload.values()).map(Workload::word).forEach(unknown::remove);
         if (!unknown.isEmpty()) {
-            throw refused("there is no '" + unknown.iterator().next() + "' to measure");
+            throw refused("unknown benchmark '" + unknown.iterator().next() + "'");
         }
         var progress = new Elapsed(System.err);
         var works = Stream.of(Workload.values()).filter(work -> isChosen(work.word())).toList();

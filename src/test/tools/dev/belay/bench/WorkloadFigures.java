@@ -16,14 +16,14 @@ import java.util.stream.Stream;
 record WorkloadFigures(List<Row> rows, List<Figure> others, int failed) {
     private static final List<String> HEAD =
             List.of(
-                    "WHAT",
+                    "WORKLOAD",
                     "CLIENTS",
-                    "A SECOND",
+                    "PER SECOND",
                     "MEDIAN, MS",
                     "P99, MS",
                     "EARLY CHECKPOINTS/S",
                     "PAUSED",
-                    "CLOCK BEHIND");
+                    "CLOCK LAG");
 
     /**
      * What so many clients saw who did the same.
@@ -105,7 +105,7 @@ record WorkloadFigures(List<Row> rows, List<Figure> others, int failed) {
     String table() {
         var text = new StringBuilder();
         if (!rows.isEmpty()) {
-            text.append("RESTART : SYSTEM; what has one value is of level SYSTEM\n")
+            text.append("RESTART : SYSTEM; single values are for level SYSTEM\n")
                     .append(Columns.text(1, HEAD, rows.stream().map(Row::cells).toList()))
                     .append("\n\n");
         }

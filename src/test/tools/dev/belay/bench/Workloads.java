@@ -67,7 +67,7 @@ final class Workloads {
 
     /** Measures all of the plan. What fails is told, and does not cost the others. */
     static WorkloadFigures measure(Plan plan) {
-        plan.progress().say("bringing up a lab, and a VM with Debian");
+        plan.progress().say("starting a lab and a Debian VM");
         var guests = new ArrayList<DebianGuest>();
         try (var stage =
                 PairStage.set(lab -> {
@@ -83,17 +83,17 @@ final class Workloads {
 
     private void measure() {
         PairStage.await(
-                "a copy of the VM's disk on the other server",
+                "the disk to be mirrored",
                 () -> stage.vm().path("protection").asText().equals("PROTECTED"));
         var alone = alone();
         stage.raise();
-        trying("the pause at rest", this::rest);
+        trying("idle checkpoint pause", this::rest);
         for (var one : cases()) {
             trying(one.words(), () -> rows.add(inLockstep(one, alone)));
         }
-        trying("the guest's clock", this::clock);
+        trying("guest clock", this::clock);
         if (plan.withPowerCut()) {
-            trying("the power cut", this::losePower);
+            trying("power cut", this::losePower);
         }
     }
 
@@ -183,7 +183,7 @@ final class Workloads {
         try (var regulars = new Regulars(guest, REGULARS)) {
             Stage.sleep(WATCHED);
             regulars.forget();
-            plan.progress().say("%s loses its power".formatted(server));
+            plan.progress().say("cutting power to %s".formatted(server));
             stage.lab().kill(server);
             Stage.sleep(WATCHED);
             regulars.awaitReplies();

@@ -1,4 +1,4 @@
-/** What Belay's figures are measured with: {@code belay bench}. */
+/** The benchmarks run by {@code belay bench}. */
 @NullMarked
 package dev.belay.bench;
 

@@ -28,7 +28,7 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         sortOptions = false,
         description =
-                "Lets servers, disks, cables and programs fail at random while clients use a cluster's VMs, and judges what they saw: whether a VM ever ran twice, an acknowledged line or a covered connection was lost, or a VM was not protected again in time. Ends with status 1 if so. A run needs root.")
+                "Inject random server, disk, network and process faults while clients use a cluster's VMs, then check the recorded history. Exits with status 1 if a VM ran twice, an acknowledged write or a protected connection was lost, or protection was not restored in time. A run requires root.")
 public final class ChaosCommand implements Callable<Integer> {
     private static final int MOST_SHOWN = 20;
 
@@ -43,7 +43,7 @@ public final class ChaosCommand implements Callable<Integer> {
             paramLabel = "lab|docker",
             defaultValue = "lab",
             description =
-                    "Brings up a lab on this machine, or the containers of deployment/docker/compose.yaml (default: ${DEFAULT-VALUE}).")
+                    "Start a lab on this machine, or the containers in deployment/docker/compose.yaml (default: ${DEFAULT-VALUE}).")
     private Ground ground = Ground.LAB;
 
     @Option(
@@ -51,13 +51,13 @@ public final class ChaosCommand implements Callable<Integer> {
             paramLabel = "N",
             defaultValue = "10",
             description =
-                    "How long things fail (default: ${DEFAULT-VALUE}). To read all disks at the end takes some minutes more.")
+                    "How long to inject faults (default: ${DEFAULT-VALUE}). Verifying the disks afterward takes a few more minutes.")
     private int minutes;
 
     @Option(
             names = "--seed",
             paramLabel = "N",
-            description = "The same number gives the same faults. Default: another one each time.")
+            description = "Seed for a reproducible fault sequence (default: random).")
     private Optional<Long> seed = Optional.empty();
 
     @Option(
@@ -65,13 +65,13 @@ public final class ChaosCommand implements Callable<Integer> {
             paramLabel = "K",
             defaultValue = "2",
             description =
-                    "Servers of the lab, 2 to 5, beside a witness (default: ${DEFAULT-VALUE}).")
+                    "Number of lab servers, 2 to 5, in addition to a witness (default: ${DEFAULT-VALUE}).")
     private int servers;
 
     @Option(
             names = "--programs",
             description =
-                    "In the lab, one more VM: Debian with a web server and a data base, which clients use by HTTPS and SQL.")
+                    "Lab only: add a Debian VM with a web server and a database, with HTTPS and SQL clients.")
     private boolean programs;
 
     @Option(
@@ -79,43 +79,43 @@ public final class ChaosCommand implements Callable<Integer> {
             paramLabel = "update|join",
             defaultValue = "nothing",
             description =
-                    "In the lab: nodes are also updated from the last release to this build and back; or servers also join the cluster, and are removed from it.")
+                    "Lab only: also update nodes from the last release to this build and roll them back (update), or add and remove servers (join).")
     private LabCluster.Change also = LabCluster.Change.NOTHING;
 
     @Option(
             names = "--lease",
             paramLabel = "SECONDS",
             description =
-                    "In the lab, leases last so long: 3 (default) to 20. A machine that does other work, too, needs more than 3.")
+                    "Lab only: lease duration, 3 (default) to 20. Use more than 3 on a busy machine.")
     private Optional<Integer> lease = Optional.empty();
 
     @Option(
             names = "--only",
             paramLabel = "<fault>",
             split = ",",
-            description = "Only these faults, by their words in the history, such as power,join.")
+            description = "Inject only these faults, named as in the history, such as power,join.")
     private List<String> only = List.of();
 
     @Option(
             names = "--out",
-            paramLabel = "FOLDER",
+            paramLabel = "DIR",
             defaultValue = "target/chaos",
             description =
-                    "For the history and, if something is wrong, the logs of all nodes (default: ${DEFAULT-VALUE}).")
+                    "Directory for the history and, on failure, all node logs (default: ${DEFAULT-VALUE}).")
     private Path out = Path.of("target/chaos");
 
     @Option(
             names = "--judge",
-            paramLabel = "FOLDER",
-            description = "Only judge the history of an earlier run anew.")
+            paramLabel = "DIR",
+            description = "Only recheck the history of an earlier run.")
     private Optional<Path> judged = Optional.empty();
 
     @Option(
             names = "--sum",
-            paramLabel = "FOLDER",
+            paramLabel = "DIR",
             split = ",",
             description =
-                    "Only tell how often each fault met each level in these earlier runs together. Ends with status 1 if one never did.")
+                    "Only report how often each fault hit each protection level across these earlier runs. Exits with status 1 if a combination is missing.")
     private List<Path> summed = List.of();
 
     @Option(
@@ -123,7 +123,7 @@ public final class ChaosCommand implements Callable<Integer> {
             paramLabel = "<vm>",
             split = ",",
             description =
-                    "On your own cluster, which --api names: only these VMs are stopped, started and moved. They run Belay's test guest; see docs/developer/chaos.md.")
+                    "With --api: the only VMs in your cluster that may be stopped, started and migrated. They must run Belay's test guest; see docs/developer/chaos.md.")
     private List<String> vms = List.of();
 
     @Mixin private final ClusterApi.Options api = new ClusterApi.Options();
@@ -133,20 +133,20 @@ public final class ChaosCommand implements Callable<Integer> {
             paramLabel = "<server>",
             split = ",",
             description =
-                    "On your own cluster: these servers may be emptied, as long as nothing but the named VMs runs there. Default: none.")
+                    "With --api: servers that may be evacuated, provided they run only VMs listed in --vms (default: none).")
     private List<String> hit = List.of();
 
     @Option(
             names = "--reach",
             paramLabel = "<command>",
             description =
-                    "Leads to the servers of --hit as root, like 'ssh root@{}': programs are killed there, too, and networks cut, for a minute at most.")
+                    "Command for root access to the --hit servers, such as 'ssh root@{}'. Allows killing processes there and cutting their network for up to a minute.")
     private Optional<String> reach = Optional.empty();
 
     @Option(
             names = "--stop",
             description =
-                    "Ends a run that goes on in the folder of --out, as Ctrl-C does: what is broken is mended at once.")
+                    "Stop the run that uses the --out directory and undo its faults immediately, like Ctrl-C.")
     private boolean stop;
 
     @Spec private CommandSpec spec = CommandSpec.create();
@@ -170,7 +170,7 @@ public final class ChaosCommand implements Callable<Integer> {
             return tell(Matrix.of(summed.stream().map(ChaosRun::history).toList()));
         }
         if (stop) {
-            return RunningChaos.end(out) ? tell("It has ended.") : tell("None goes on there.");
+            return RunningChaos.end(out) ? tell("The run has stopped.") : tell("No run is active in that directory.");
         }
         check();
         long number = seed.orElseGet(() -> System.nanoTime() % 1_000_000);
@@ -192,26 +192,26 @@ public final class ChaosCommand implements Callable<Integer> {
     private void check() {
         refuseIf(
                 minutes < 1 || servers < 2 || servers > 5,
-                "--minutes takes a number from 1 on, --servers 2 to 5");
+                "--minutes must be at least 1, and --servers between 2 and 5");
         refuseIf(
                 lease.filter(seconds -> seconds < 3 || seconds > 20).isPresent(),
-                "--lease takes 3 to 20 seconds");
+                "--lease must be 3 to 20 seconds");
         refuseIf(
                 vms.isEmpty() != api.nodes().isEmpty(),
-                "Your own cluster takes both: --api with its nodes, and --vms with those that may be touched");
+                "Testing your own cluster requires both --api (its nodes) and --vms (the VMs that may be disrupted)");
         refuseIf(
                 (programs || also != LabCluster.Change.NOTHING || lease.isPresent())
                         && (ground != Ground.LAB || !vms.isEmpty()),
-                "--programs, --also and --lease are for the lab");
+                "--programs, --also and --lease apply only to the lab");
         refuseIf(
                 vms.isEmpty() && !(hit.isEmpty() && reach.isEmpty()),
-                "--hit and --reach are for your own cluster, which --api names");
+                "--hit and --reach apply only to your own cluster and require --api");
         refuseIf(
                 reach.isPresent() && hit.isEmpty(),
-                "--reach takes --hit, too, with the servers that may be hit");
+                "--reach requires --hit to list the servers that may be disrupted");
         refuseIf(
                 reach.map(Reach::parse).filter(way -> !way.namesTheMachine()).isPresent(),
-                "--reach needs {} where the server's name goes, like 'ssh root@{}'");
+                "--reach must contain {} as a placeholder for the server name, as in 'ssh root@{}'");
     }
 
     private void refuseIf(boolean isWrong, String why) {
@@ -259,7 +259,7 @@ public final class ChaosCommand implements Callable<Integer> {
         }
         verdict.doubts().forEach(doubt -> say("NOT PROVED  " + doubt));
         if (verdict.isGood()) {
-            say("All promises were kept.");
+            say("All invariants held.");
         }
         return verdict.isGood() ? 0 : 1;
     }

@@ -49,7 +49,7 @@ final class ChaosRun {
                     .findFirst()
                     .ifPresent(word -> {
                         throw new LabException(
-                                "no fault is called %s here. There are %s"
+                                "fault %s is unknown or unavailable. Available faults: %s"
                                         .formatted(word, String.join(", ", words)));
                     });
             return possible.stream()
@@ -89,7 +89,7 @@ final class ChaosRun {
         var history = folder.resolve(HISTORY);
         if (!Files.isRegularFile(history)) {
             throw new LabException(
-                    "%s has no history. Name the folder that a run had as --out".formatted(folder));
+                    "%s contains no history. Specify the --out directory of an earlier run".formatted(folder));
         }
         return history;
     }
@@ -137,7 +137,7 @@ final class ChaosRun {
                 progress.say("waiting until all VMs are protected");
                 if (!patience.await(LONGEST, () -> claims.areFull(Duration.ofSeconds(2)))) {
                     throw new LabException(
-                            "not all of %s are protected, so nothing can be tested: belay vm list says why"
+                            "cannot start until all of these VMs are protected: %s. Run belay vm list for details"
                                     .formatted(String.join(", ", names)));
                 }
                 for (var guest : cluster.guests()) {
@@ -150,7 +150,7 @@ final class ChaosRun {
                 var end = System.nanoTime() + plan.time().toNanos();
                 while (System.nanoTime() < end && !patience.isOver()) {
                     if (!rounds.run(schedule.next()) && !patience.isOver()) {
-                        progress.say("not all is protected again");
+                        progress.say("protection was not restored for all VMs");
                         if (cluster.isInUse()) {
                             break;
                         }
@@ -175,7 +175,7 @@ final class ChaosRun {
         private static void expectTestGuest(Guest guest) {
             if (!Talk.isTestGuest(guest.address())) {
                 throw new LabException(
-                        "VM '%s' at %s does not answer as Belay's test guest does, so it is left alone: docs/developer/chaos.md tells how to make one that does"
+                        "VM '%s' at %s does not respond like Belay's test guest and was not touched. See docs/developer/chaos.md to create a test VM"
                                 .formatted(guest.name(), guest.address()));
             }
         }
@@ -188,7 +188,7 @@ final class ChaosRun {
             try {
                 new DiskReader(cluster, claims, recorder, patience, progress).read();
             } catch (LabException | NotDone e) {
-                progress.say("the disks cannot be read: " + e.getMessage());
+                progress.say("cannot read the disks: " + e.getMessage());
             }
         }
 

@@ -67,7 +67,7 @@ final class Chronicle {
                         chronicle.entries.add(
                                 new Entry(
                                         chronicle.wall(broken.at()),
-                                        "JUDGE",
+                                        "CHECKER",
                                         "BROKEN: %s: %s: %s"
                                                 .formatted(
                                                         broken.rule(),

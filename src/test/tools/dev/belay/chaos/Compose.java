@@ -34,7 +34,7 @@ record Compose(List<String> program) {
                 .findFirst()
                 .orElseThrow(() ->
                         new LabException(
-                                "Docker Compose 2 is not installed. docs/docker.md tells where to get it"));
+                                "Docker Compose 2 is not installed. See docs/docker.md"));
     }
 
     private boolean isThere() {

@@ -38,14 +38,14 @@ final class DiskReader {
             readAll("");
         }
         for (var off : cluster.servers()) {
-            progress.say("reading the disks while nothing runs on " + off);
+            progress.say("reading the disks with no VMs on " + off);
             var vacated = cluster.vacate(off);
             try {
                 readAll(off);
             } finally {
-                insist("use of " + off, vacated);
+                insist("evacuation of " + off, vacated);
             }
-            expect("all to be protected", () -> claims.areFull(Duration.ofSeconds(2)));
+            expect("all VMs to be protected", () -> claims.areFull(Duration.ofSeconds(2)));
         }
     }
 
@@ -75,7 +75,7 @@ final class DiskReader {
 
     private void insist(String what, TestedCluster.Mending mending) {
         if (!Patience.mend(LONGEST, mending)) {
-            progress.say("NOT MENDED: " + what);
+            progress.say("NOT REPAIRED: " + what);
         }
     }
 
@@ -126,7 +126,7 @@ final class DiskReader {
                         });
         if (!done) {
             throw new LabException(
-                    "waited for %s for %d s, in vain".formatted(what, longest.toSeconds()));
+                    "timed out waiting for %s after %d s".formatted(what, longest.toSeconds()));
         }
     }
 

@@ -95,15 +95,15 @@ final class DockerCluster implements TestedCluster {
     static DockerCluster up(Progress progress) {
         if (!docker("ps", "--all", "--quiet", "--filter", "name=^/" + CONTAINER).isBlank()) {
             throw new LabException(
-                    "there are containers of Belay already. Take them down first (docker compose -f %s down), or name your own VMs there with --api and --vms"
+                    "Belay containers already exist. Remove them first (docker compose -f %s down), or test that cluster with --api and --vms"
                             .formatted(Compose.FILE));
         }
         if (docker("image", "ls", "--quiet", "belay:latest").isBlank()) {
             throw new LabException(
-                    "there is no image belay:latest. Make it first: ./belay package --only image");
+                    "image belay:latest not found. Build it with ./belay package --only image");
         }
         var compose = Compose.find();
-        progress.say("starting the containers of " + Compose.FILE);
+        progress.say("starting the containers in " + Compose.FILE);
         try {
             compose.run("up", "--detach");
             progress.say("waiting until the cluster is ready");
@@ -111,7 +111,7 @@ final class DockerCluster implements TestedCluster {
             var api = ClusterApi.of(apis(), token());
             for (var vm : Vm.values()) {
                 api.post("/vms", vm.specification());
-                progress.say("VM %s is created".formatted(vm.word));
+                progress.say("VM %s created".formatted(vm.word));
             }
             var vms = List.of(Vm.values()).stream().map(vm -> vm.word).toList();
             return new DockerCluster(
@@ -151,7 +151,7 @@ final class DockerCluster implements TestedCluster {
     private static void await(String what, Patience.Condition condition) {
         if (!Patience.insist(PATIENCE, condition)) {
             throw new LabException(
-                    "waited for %s for %d s, in vain".formatted(what, PATIENCE.toSeconds()));
+                    "timed out waiting for %s after %d s".formatted(what, PATIENCE.toSeconds()));
         }
     }
 

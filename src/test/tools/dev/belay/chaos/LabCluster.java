@@ -98,7 +98,7 @@ final class LabCluster implements TestedCluster {
         if (change != Change.UPDATE) {
             return up(options, Optional.empty(), withPrograms, progress);
         }
-        progress.say("installing the last release beside this build");
+        progress.say("installing the last release alongside this build");
         var installations = Installations.of(options.nodes());
         try {
             return up(
@@ -257,13 +257,13 @@ final class LabCluster implements TestedCluster {
             case JOIN -> NotDone.attempt(this::takeIn, () -> {});
             case REMOVE -> NotDone.attempt(() -> remove(node), () -> {});
             case STOPPED, SHUT_DOWN, PROTECTED, SWITCHED_OVER, MAINTAINED ->
-                    throw new IllegalArgumentException(kind.word() + " is an operator's order");
+                    throw new IllegalArgumentException(kind.word() + " is an operator action");
         };
     }
 
     private void takeIn() {
         if (lab.servers().size() >= MOST_SERVERS) {
-            throw new LabException("there are servers enough");
+            throw new LabException("the lab already has the maximum number of servers");
         }
         lab.join();
     }

@@ -23,7 +23,7 @@ final class Load {
             }
         } catch (IOException e) {
             programs.forEach(Process::destroy);
-            throw new LabException("no load can be made", e);
+            throw new LabException("cannot generate CPU load", e);
         }
         // The program passes the signal on to what it runs.
         return () -> programs.forEach(Process::destroy);

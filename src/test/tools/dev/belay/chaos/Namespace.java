@@ -52,7 +52,7 @@ public final class Namespace {
      */
     static boolean enter(Path file) {
         if (Thread.currentThread().isVirtual()) {
-            throw new IllegalStateException("a virtual thread shares its carrier with others");
+            throw new IllegalStateException("a virtual thread cannot enter a namespace because its carrier thread is shared");
         }
         try (var arena = Arena.ofConfined()) {
             MemorySegment path = arena.allocateFrom(file.toString());

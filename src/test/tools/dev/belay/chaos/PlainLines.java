@@ -68,7 +68,7 @@ final class PlainLines implements Language {
         try (var disk = connect(address, Manner.WRITES, READING)) {
             var reply = disk.ask("?");
             if (!reply.matches("[0-9]+ .*")) {
-                throw new IOException("the guest does not say what its disk has: " + reply);
+                throw new IOException("unexpected reply from the guest's disk service: " + reply);
             }
             return Long.parseLong(reply.split(" ", 2)[0]);
         }

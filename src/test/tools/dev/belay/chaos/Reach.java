@@ -57,7 +57,7 @@ record Reach(List<String> words) {
             }
             if (!process.waitFor(patience)) {
                 process.destroyForcibly();
-                throw new LabException("'%s' does not end".formatted(String.join(" ", command)));
+                throw new LabException("'%s' timed out".formatted(String.join(" ", command)));
             }
             if (process.exitValue() != 0) {
                 throw new LabException(
@@ -66,7 +66,7 @@ record Reach(List<String> words) {
             }
             return said.join();
         } catch (IOException e) {
-            throw new LabException("'%s' cannot be run".formatted(String.join(" ", command)), e);
+            throw new LabException("cannot run '%s'".formatted(String.join(" ", command)), e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new LabException("interrupted", e);

@@ -36,7 +36,7 @@ final class Recorder implements AutoCloseable {
         try {
             out.write(new Line(at, who, what, named).written() + "\n");
         } catch (IOException e) {
-            throw new UncheckedIOException("the history cannot be written", e);
+            throw new UncheckedIOException("cannot write the history", e);
         }
     }
 

@@ -140,7 +140,7 @@ final class Rounds {
     private void mend(TestedCluster.Mending mending, long id) {
         var mended = Patience.mend(MOST_REST, mending);
         if (!mended) {
-            progress.say("NOT MENDED: fault %d, see the history".formatted(id));
+            progress.say("NOT REPAIRED: fault %d, see the history".formatted(id));
         }
         recorder.note("chaos", mended ? "off" : "stuck", "id", id);
     }

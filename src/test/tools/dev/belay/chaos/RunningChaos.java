@@ -26,7 +26,7 @@ final class RunningChaos implements AutoCloseable {
         Files.createDirectories(folder);
         if (process(folder).isPresent()) {
             throw new LabException(
-                    "a run goes on in %s; --stop ends it, --out takes another folder"
+                    "a run is already active in %s; stop it with --stop or choose another --out directory"
                             .formatted(folder));
         }
         var running = new RunningChaos(folder.resolve(FILE));

@@ -58,18 +58,18 @@ final class RunningCluster implements TestedCluster {
         for (var vm : permission.vms()) {
             var view =
                     asked(() -> api.get("/vms/" + vm))
-                            .orElseThrow(() -> new LabException("there is no VM '" + vm + "'"));
+                            .orElseThrow(() -> new LabException("unknown VM '" + vm + "'"));
             var address = view.path("address").asText("");
             if (address.isEmpty() || address.equals("null")) {
                 throw new LabException(
-                        "VM '%s' has no address in its specification, so no client finds it"
+                        "VM '%s' has no address in its specification, so clients cannot reach it"
                                 .formatted(vm));
             }
             guests.add(new Guest(vm, address));
         }
         for (var server : permission.hit()) {
             if (asked(() -> api.get("/servers/" + server)).isEmpty()) {
-                throw new LabException("there is no server '" + server + "'");
+                throw new LabException("unknown server '" + server + "'");
             }
         }
         return new RunningCluster(api, permission, guests);
@@ -136,12 +136,12 @@ final class RunningCluster implements TestedCluster {
     @Override
     public void take(String node) {
         if (!permission.hit().contains(node)) {
-            throw new LabException(node + " is not among the servers that may be hit");
+            throw new LabException(node + " is not listed in --hit");
         }
         for (var server : get(BASE + "/servers").orElseThrow()) {
             if (!server.path("state").asText().equals("up")) {
                 throw new LabException(
-                        "%s is spared: %s is %s"
+                        "skipping %s because %s is %s"
                                 .formatted(
                                         node,
                                         server.path("name").asText(),
@@ -156,10 +156,10 @@ final class RunningCluster implements TestedCluster {
         others.removeAll(permission.vms());
         if (!others.isEmpty()) {
             throw new LabException(
-                    "%s is spared: it runs %s, too".formatted(node, String.join(", ", others)));
+                    "skipping %s because it also runs %s".formatted(node, String.join(", ", others)));
         }
         if (!taken.compareAndSet("", node)) {
-            throw new LabException("%s is spared: %s is hit now".formatted(node, taken.get()));
+            throw new LabException("skipping %s because a fault is active on %s".formatted(node, taken.get()));
         }
     }
 
@@ -175,7 +175,7 @@ final class RunningCluster implements TestedCluster {
         var reach =
                 permission
                         .reach()
-                        .orElseThrow(() -> new LabException(kind.word() + " cannot be made here"));
+                        .orElseThrow(() -> new LabException(kind.word() + " requires --reach"));
         take(node);
         try {
             var mending = new MachineFaults(reach).begin(kind, vm, node).orElseThrow();

@@ -1,7 +1,4 @@
-/**
- * {@code belay chaos}: lets everything fail at random on real guests, and records what clients see.
- * {@link dev.belay.judge} says what that means.
- */
+/** {@code belay chaos}: injects random faults into a cluster with real guests and records what clients observe. {@link dev.belay.judge} checks the resulting history. */
 @NullMarked
 package dev.belay.chaos;
 

@@ -8,11 +8,11 @@ import java.util.List;
 /** From where a search takes all orders. */
 enum Beginning {
     /** Everything runs as desired; at level SYSTEM in lockstep. */
-    RUNNING("that runs"),
+    RUNNING("that is running"),
     /** A second server was granted its right, and nothing has been done about it yet. */
-    RAISING("that is about to be raised"),
+    RAISING("that is about to sync"),
     /** The wire between the two is cut; both have closed their output, and ask. */
-    PARTED("whose two halves have lost each other"),
+    PARTED("whose primary and secondary are disconnected"),
     /** Its server is to be empty, and another one was granted its right to take it. */
     MIGRATING("that is about to be migrated");
 

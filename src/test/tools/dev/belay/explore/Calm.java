@@ -131,7 +131,7 @@ final class Calm {
      */
     void toRest(Runnable helps) {
         int least = 2 * world.setup.proofWait();
-        var unfinished = Optional.of("nothing was looked at");
+        var unfinished = Optional.of("no state was checked");
         for (int round = 0; round < ROUNDS_TO_REST && unfinished.isPresent(); round++) {
             helps.run();
             round();

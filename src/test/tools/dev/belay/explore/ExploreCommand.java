@@ -21,9 +21,9 @@ import picocli.CommandLine.TypeConversionException;
         mixinStandardHelpOptions = true,
         sortOptions = false,
         description = {
-            "Searches Belay's decisions for an order of events that breaks them: first all orders up to a depth,",
-            "then random ones from seeds, in virtual time. Prints a trace that can be replayed, and ends with",
-            "status 1, when a law does not hold. docs/developer/explorer.md tells more."
+            "Search for event orderings that violate an invariant of Belay's decision logic: exhaustively up to a depth,",
+            "then in seeded random runs, in virtual time. On a violation, prints a replayable trace and exits with",
+            "status 1. See docs/developer/explorer.md."
         })
 public final class ExploreCommand implements Callable<Integer> {
     /** The levels that are built. */
@@ -35,7 +35,7 @@ public final class ExploreCommand implements Callable<Integer> {
                     .findFirst()
                     .orElseThrow(() ->
                             new TypeConversionException(
-                                    "expected restart or system, but got '%s'".formatted(word)));
+                                    "must be restart or system, not '%s'".formatted(word)));
         }
     }
 
@@ -43,56 +43,56 @@ public final class ExploreCommand implements Callable<Integer> {
             names = "--seed",
             paramLabel = "N",
             description =
-                    "First seed of the random runs, or the only one with --runs 1. Default: 1.")
+                    "Seed for the first random run. Add --runs 1 to run only this seed. Default: 1.")
     private long seed = 1;
 
     @Option(
             names = "--steps",
             paramLabel = "N",
-            description = "Random steps in all. Default: ${DEFAULT-VALUE}.")
+            description = "Total number of random steps. Default: ${DEFAULT-VALUE}.")
     private long steps = 500_000;
 
     @Option(
             names = "--runs",
             paramLabel = "N",
-            description = "At most so many random runs. Default: as many as the steps allow.")
+            description = "Maximum number of random runs. Default: limited only by --steps.")
     private long runs = Long.MAX_VALUE;
 
     @Option(
             names = "--length",
             paramLabel = "N",
-            description = "Steps of a random run before it is healed. Default: ${DEFAULT-VALUE}.")
+            description = "Steps per random run before all faults are repaired. Default: ${DEFAULT-VALUE}.")
     private int length = 1500;
 
     @Option(
             names = "--servers",
             paramLabel = "K",
-            description = "Servers of the random runs, 2 to 8. Default: ${DEFAULT-VALUE}.")
+            description = "Number of servers in random runs, 2 to 8. Default: ${DEFAULT-VALUE}.")
     private int servers = 3;
 
     @Option(
             names = "--vms",
             paramLabel = "K",
-            description = "VMs of the random runs, 1 to 8. Default: ${DEFAULT-VALUE}.")
+            description = "Number of VMs in random runs, 1 to 8. Default: ${DEFAULT-VALUE}.")
     private int vms = 2;
 
     @Option(
             names = "--depth",
             paramLabel = "N",
             description =
-                    "Depth of the search of all orders, with 2 servers and 1 VM; 0: none. Default: ${DEFAULT-VALUE}.")
+                    "Depth of the exhaustive search (2 servers, 1 VM), or 0 to skip it. Default: ${DEFAULT-VALUE}.")
     private int depth = 5;
 
     @Option(
             names = "--faults",
             paramLabel = "N",
-            description = "Faults on one path of that search. Default: ${DEFAULT-VALUE}.")
+            description = "Maximum faults per path in the exhaustive search. Default: ${DEFAULT-VALUE}.")
     private int faults = 2;
 
     @Option(
             names = "--states",
             paramLabel = "N",
-            description = "That search ends after so many states. Default: ${DEFAULT-VALUE}.")
+            description = "Maximum states in the exhaustive search. Default: ${DEFAULT-VALUE}.")
     private long states = 1_000_000;
 
     @Option(
@@ -100,56 +100,56 @@ public final class ExploreCommand implements Callable<Integer> {
             paramLabel = "LEVEL",
             converter = LevelWord.class,
             description =
-                    "Level of the VMs: restart, or system for VMs on two servers in lockstep. Default: ${DEFAULT-VALUE}.")
+                    "Protection level: restart, or system for lockstep. Default: ${DEFAULT-VALUE}.")
     private Level level = Level.RESTART;
 
     @Option(
             names = "--from",
             paramLabel = "WHERE",
             description =
-                    "Where all orders begin at level system or with --mirrored: ${COMPLETION-CANDIDATES}. Default: one after the other.")
+                    "Initial state for the exhaustive search at level system or with --mirrored: ${COMPLETION-CANDIDATES}. Default: each in turn.")
     private List<Beginning> from = new ArrayList<>();
 
     @Option(
             names = "--mirrored",
             description =
-                    "At level restart: the VMs' disks are mirrored, so that another server keeps a copy.")
+                    "Use mirrored disks at level restart.")
     private boolean mirrored;
 
     @Option(
             names = "--maintenance",
             description =
-                    "Somebody works on servers now and then, and their VMs leave them while they run.")
+                    "Occasionally put servers into maintenance mode, which live-migrates their VMs.")
     private boolean maintenance;
 
     @Option(
             names = "--operator",
             description =
-                    "An operator changes the lease terms of servers now and then, and disarms automatic moves.")
+                    "Occasionally change the servers' lease terms and disarm automatic failover.")
     private boolean operator;
 
-    @Option(names = "--shared", description = "The VMs' disks are shared by the servers.")
+    @Option(names = "--shared", description = "Use shared disks.")
     private boolean shared;
 
-    @Option(names = "--no-agents", description = "The servers have no fence agent.")
+    @Option(names = "--no-agents", description = "Run without fence agents.")
     private boolean noAgents;
 
     @Option(
             names = "--off",
             paramLabel = "RULE",
-            description = "A rule that does not hold: ${COMPLETION-CANDIDATES}. May be repeated.")
+            description = "Disable a safety rule: ${COMPLETION-CANDIDATES}. May be repeated.")
     private List<Rule> off = new ArrayList<>();
 
     @Option(
             names = "--each-rule",
             description =
-                    "Switches off one rule after the other, and shows the shortened trace of what breaks then.")
+                    "Disable each rule in turn and print a shortened trace of the resulting violation.")
     private boolean eachRule;
 
     @Option(
             names = "--replay",
             paramLabel = "TRACE",
-            description = "Runs this trace again, or the one in this file, and tells what happens.")
+            description = "Replay a trace, given inline or as a file, and print each step.")
     private String replay = "";
 
     @SuppressWarnings("NullAway.Init") // by picocli
@@ -166,13 +166,13 @@ public final class ExploreCommand implements Callable<Integer> {
         if (servers < 2 || servers > Setup.MOST || vms < 1 || vms > Setup.MOST) {
             throw new CommandLine.ParameterException(
                     spec.commandLine(),
-                    "Expected 2 to 8 servers and 1 to 8 VMs, but got %d and %d"
+                    "The explorer supports 2 to 8 servers and 1 to 8 VMs, not %d and %d"
                             .formatted(servers, vms));
         }
         if ((level == Level.SYSTEM || mirrored) && shared) {
             throw new CommandLine.ParameterException(
                     spec.commandLine(),
-                    "Expected no shared disks at level system or with --mirrored: each server has its own copy there");
+                    "--shared cannot be used at level system or with --mirrored, where each server has its own disk copy");
         }
         var out = spec.commandLine().getOut();
         if (eachRule) {
@@ -200,7 +200,7 @@ public final class ExploreCommand implements Callable<Integer> {
                                                     it.law(),
                                                     it.trace()))
                             .orElse(
-                                    "%s (%s): nothing in %,d steps"
+                                    "%s (%s): no violation in %,d steps"
                                             .formatted(rule, rule.number(), steps)));
         }
         return 0;
@@ -228,7 +228,7 @@ public final class ExploreCommand implements Callable<Integer> {
         long began = System.nanoTime();
         var result = search.run(setup, beginning, faults);
         say(
-                "all orders of 2 servers, a witness and a VM %s, up to depth %d with %d faults: %,d states, %,d steps, %,d states a second%s"
+                "exhaustive search with 2 servers, a witness and a VM %s, up to depth %d with %d faults: %,d states, %,d steps, %,d states per second%s"
                         .formatted(
                                 beginning.words(),
                                 result.depth(),
@@ -238,7 +238,7 @@ public final class ExploreCommand implements Callable<Integer> {
                                 perSecond(result.states(), began),
                                 result.complete() || result.violation().isPresent()
                                         ? ""
-                                        : ", ended by --states"));
+                                        : ", stopped at the --states limit"));
         result.violation()
                 .ifPresent(violation -> tell(Trace.of(setup, false, violation), violation));
         return result.violation().isEmpty();
@@ -275,12 +275,12 @@ public final class ExploreCommand implements Callable<Integer> {
             if (now - shown > 2_000_000_000L) {
                 shown = now;
                 say(
-                        "random: %,d runs, %,d of %,d steps, %,d steps a second"
+                        "random: %,d runs, %,d of %,d steps, %,d steps per second"
                                 .formatted(run, taken, steps, perSecond(taken, began)));
             }
         }
         say(
-                "random runs of %d servers and %d VMs at level %s%s from seed %d: %,d runs, %,d steps, %,d steps a second; every law held"
+                "random runs with %d servers and %d VMs at level %s%s from seed %d: %,d runs, %,d steps, %,d steps per second; all invariants held"
                         .formatted(
                                 servers,
                                 vms,
@@ -311,7 +311,7 @@ public final class ExploreCommand implements Callable<Integer> {
             var file = Path.of(replay.contains(";") ? "." : replay);
             var text = Files.isRegularFile(file) ? Files.readString(file) : replay;
             var broken = Trace.parse(text).replay(Integer.MAX_VALUE, this::say);
-            say(broken.map(law -> "BROKEN: " + law).orElse("every law held"));
+            say(broken.map(law -> "BROKEN: " + law).orElse("all invariants held"));
             return broken.isPresent() ? 1 : 0;
         } catch (IOException | IllegalArgumentException e) {
             throw new CommandLine.ParameterException(

@@ -220,7 +220,7 @@ final class Journal {
             }
             if (before.isAfter(epoch(vms[i]))) {
                 throw new Broken(
-                        "an epoch fell: "
+                        "an epoch decreased: "
                                 + setup.vms().get(i)
                                 + " from "
                                 + before

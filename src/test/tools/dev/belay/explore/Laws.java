@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Laws {
     /** How the law that holds in the end is told. */
-    static final String AT_REST = "not as desired in the end";
+    static final String AT_REST = "desired state not reached";
 
     private Laws() {}
 
@@ -60,7 +60,7 @@ final class Laws {
         if (world.setup.pairs()
                 && world.journal.vm(vm) instanceof VmState.Present
                 && !world.legs.isWhole(vm)) {
-            throw new Broken("no copy of its disk has all that was acknowledged: " + name);
+            throw new Broken("no disk copy has all acknowledged writes: " + name);
         }
         if (world.setup.pairs() && world.journal.vm(vm) instanceof VmState.Present state) {
             for (var server : state.vm().legs()) {
@@ -173,7 +173,7 @@ final class Laws {
                         machine.processes.all.stream()
                                 .anyMatch(qemu -> qemu.right().vm().equals(name));
                 if (machine.processes.all.stream().anyMatch(Qemu::paused)) {
-                    problems.add("something stands paused on " + machine.name());
+                    problems.add("an instance is still paused on " + machine.name());
                 }
                 boolean kept =
                         ServerState.live(world.journal.server(machine.index))
@@ -181,7 +181,7 @@ final class Laws {
                                 .isPresent();
                 if (runs != here || kept != here) {
                     problems.add(
-                            "%s on %s: expected %s, runs %s, memory kept %s"
+                            "%s on %s: expected %s, running %s, memory reserved %s"
                                     .formatted(name, machine.name(), here, runs, kept));
                 }
             }

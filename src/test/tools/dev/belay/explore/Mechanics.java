@@ -157,7 +157,7 @@ final class Mechanics {
         if (entity.seq == world.journal.seq(entity.pid)
                 && !entity.state.equals(world.journal.state(entity.pid))) {
             throw new Broken(
-                    "a replay differs: %s is %s and the journal says %s"
+                    "replay mismatch: %s is %s but the cluster log has %s"
                             .formatted(
                                     world.name(entity.pid),
                                     entity.state,
@@ -262,7 +262,7 @@ final class Mechanics {
                                 Fate.STORED));
         if (entity.isDeaf && entity.state instanceof ServerState.Fenced fenced) {
             throw new Broken(
-                    "%s is fenced although its arbiter has heard it"
+                    "%s is fenced although its coordinator can reach it"
                             .formatted(fenced.server().name()));
         }
     }

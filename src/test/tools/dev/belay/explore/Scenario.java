@@ -172,7 +172,7 @@ public final class Scenario {
                     replica(Verb.valueOf(upper(words[0])), object, how);
             default ->
                     throw new IllegalArgumentException(
-                            "There is no command '" + String.join(" ", words) + "'");
+                            "Unknown command '" + String.join(" ", words) + "'");
         }
     }
 
@@ -263,7 +263,7 @@ public final class Scenario {
                 return node;
             }
         }
-        throw new IllegalArgumentException("There is no node '" + name + "'");
+        throw new IllegalArgumentException("Unknown node '" + name + "'");
     }
 
     private int vm(String name) {
@@ -272,7 +272,7 @@ public final class Scenario {
                 return vm;
             }
         }
-        throw new IllegalArgumentException("There is no VM '" + name + "'");
+        throw new IllegalArgumentException("Unknown VM '" + name + "'");
     }
 
     private int entity(String name) {

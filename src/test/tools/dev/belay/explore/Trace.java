@@ -19,11 +19,11 @@ record Trace(Setup setup, boolean wallJumps, boolean atRest, List<Step> steps) {
                     "two active copies",
                     "two writers",
                     "without a proof",
-                    "a replay differs",
-                    "an epoch fell",
+                    "replay mismatch",
+                    "an epoch decreased",
                     "vanished at once",
                     "without an acknowledged write",
-                    "no copy of its disk",
+                    "no disk copy",
                     "is heard although",
                     "its copy on",
                     "an exception");
@@ -65,12 +65,12 @@ record Trace(Setup setup, boolean wallJumps, boolean atRest, List<Step> steps) {
                         .toList();
         if (parts.isEmpty() || !parts.getFirst().startsWith(HEAD + " ")) {
             throw new IllegalArgumentException(
-                    "Expected a trace that begins with '" + HEAD + "', but got '" + text + "'");
+                    "A trace must begin with '" + HEAD + "', not '" + text + "'");
         }
         try {
             return parse(parts.getFirst(), parts.subList(1, parts.size()));
         } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
-            throw new IllegalArgumentException("The trace cannot be read: " + e.getMessage(), e);
+            throw new IllegalArgumentException("Invalid trace: " + e.getMessage(), e);
         }
     }
 

@@ -1,8 +1,4 @@
-/**
- * Searches the shipped decisions for a way to break them: {@code docs/developer/explorer.md}. The
- * cores are the ones that the nodes run; journal, network, servers and their processes are
- * modelled.
- */
+/** A model checker that searches the production decision logic for invariant violations. The cluster log, network, servers and processes are simulated. See {@code docs/developer/explorer.md}. */
 @NullMarked
 package dev.belay.explore;
 

@@ -9,7 +9,7 @@ import java.util.Optional;
 
 /** Once all is mended, each VM is protected again soon, and stays so. */
 final class BackAtItsLevel implements Rule {
-    private static final String NAME = "back at its level";
+    private static final String NAME = "protection is restored";
     static final Duration SOON = Duration.ofSeconds(60);
 
     /** A pair whose wire was cut waits longer before it tries again. */
@@ -53,7 +53,7 @@ final class BackAtItsLevel implements Rule {
                                     NAME,
                                     last,
                                     vm,
-                                    "not protected for %d s on end within %d s after %s"
+                                    "not protected for %d consecutive seconds within %d s after %s"
                                             .formatted(
                                                     LASTS.toSeconds(),
                                                     Duration.ofNanos(quiet.limit()).toSeconds(),

@@ -23,7 +23,7 @@ final class ConnectionsLive implements Rule {
                     "wire-slow",
                     "wire-loses");
 
-    private static final String NAME = "a covered failure loses no connection";
+    private static final String NAME = "connections survive covered failures";
 
     @Override
     public List<Violation> broken(History history) {
@@ -61,7 +61,7 @@ final class ConnectionsLive implements Rule {
                                                 loss.why(),
                                                 covered.get().level(),
                                                 faults.isEmpty()
-                                                        ? "no fault at all"
+                                                        ? "no active fault"
                                                         : faults.getFirst().kind()
                                                                 + " on "
                                                                 + faults.getFirst().on())))

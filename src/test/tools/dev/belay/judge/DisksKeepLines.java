@@ -13,7 +13,7 @@ import java.util.Set;
  * line whose outcome is unknown may be there once or not at all.
  */
 final class DisksKeepLines implements Rule {
-    private static final String NAME = "no acknowledged line is lost";
+    private static final String NAME = "no acknowledged write is lost";
     private static final String FAILED = "error:";
 
     @Override
@@ -59,7 +59,7 @@ final class DisksKeepLines implements Rule {
                             if (!there.equals(question.text())) {
                                 report(
                                         answer.at(),
-                                        "line %d was acknowledged as '%s', but %s is there"
+                                        "line %d was acknowledged as '%s', but the disk has %s"
                                                 .formatted(number, question.text(), there));
                             }
                         });
@@ -75,7 +75,7 @@ final class DisksKeepLines implements Rule {
                 if (!asked.containsKey(text)) {
                     report(end, "line %d, '%s', was never sent".formatted(number, text));
                 } else if (!seen.add(text)) {
-                    report(end, "line %d, '%s', is there twice".formatted(number, text));
+                    report(end, "line %d, '%s', is duplicated".formatted(number, text));
                 }
             });
         }
@@ -92,7 +92,7 @@ final class DisksKeepLines implements Rule {
                 if (soonest < question.asked()) {
                     report(
                             question.asked(),
-                            "'%s' stands before '%s', which was acknowledged before it was sent"
+                            "'%s' is stored before '%s', but was sent after that line was acknowledged"
                                     .formatted(text, earlier));
                 }
                 long at = question.answer().map(Question.Answer::at).orElse(Long.MAX_VALUE);

@@ -10,7 +10,7 @@ import java.util.Map;
  * reply that is lost, doubled or another connection's shows.
  */
 final class EachItsReply implements Rule {
-    private static final String NAME = "each question its reply";
+    private static final String NAME = "replies match requests";
 
     @Override
     public List<Violation> broken(History history) {
@@ -30,7 +30,7 @@ final class EachItsReply implements Rule {
                                             NAME,
                                             answer.at(),
                                             question.vm(),
-                                            "'%s' came where '%s' was due"
+                                            "received '%s', expected '%s'"
                                                     .formatted(answer.text(), expected))));
         }
         return found;

@@ -204,7 +204,7 @@ record History(
         private static Question asked(Line line, @Nullable Question asked) {
             if (asked == null) {
                 throw new IllegalArgumentException(
-                        "Expected a question before '" + line.written() + "'");
+                        "No matching request before '" + line.written() + "'");
             }
             return asked;
         }

@@ -61,12 +61,12 @@ public final class Judge {
         var still = history.waits().stream().mapToLong(Span::length).sum();
         if (still > MOST_STANDSTILL * length) {
             doubts.add(
-                    "the machine itself stood still for %.0f %% of the time"
+                    "the test host was stalled for %.0f %% of the run"
                             .formatted(100 * still / length));
         }
         history.faults().stream()
                 .filter(fault -> fault.to() == Fault.NEVER)
-                .map(fault -> fault.kind() + " on " + fault.on() + " was never mended")
+                .map(fault -> fault.kind() + " on " + fault.on() + " was never repaired")
                 .forEach(doubts::add);
         history.questions().stream()
                 .filter(question -> question.port() == Question.DISK)
@@ -80,14 +80,14 @@ public final class Judge {
         for (var vm : history.vms()) {
             if (history.questions().stream()
                     .noneMatch(asked -> asked.vm().equals(vm) && asked.answer().isPresent())) {
-                doubts.add(vm + " never answered");
+                doubts.add(vm + " never responded");
             }
         }
         if (history.faults().stream().noneMatch(Fault::wasTried)) {
-            doubts.add("nothing failed");
+            doubts.add("no faults were injected");
         }
         history.blind().stream()
-                .map(vm -> "nobody could ask who has the address of " + vm)
+                .map(vm -> "could not send ARP probes for " + vm)
                 .forEach(doubts::add);
         doubts.addAll(report.missing());
         return doubts;

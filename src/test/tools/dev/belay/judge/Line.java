@@ -24,14 +24,14 @@ public record Line(long at, String who, String what, Map<String, String> fields)
         var words = (text < 0 ? line : line.substring(0, text)).split(" ");
         if (words.length < 3) {
             throw new IllegalArgumentException(
-                    "Expected a time, who and what, but got '" + line + "'");
+                    "A history line must start with a time, a source and an event: '" + line + "'");
         }
         var fields = new LinkedHashMap<String, String>();
         for (int word = 3; word < words.length; word++) {
             var parts = words[word].split("=", 2);
             if (parts.length < 2) {
                 throw new IllegalArgumentException(
-                        "Expected name=value, but got '%s' in '%s'".formatted(words[word], line));
+                        "Invalid field '%s' in '%s': must be name=value".formatted(words[word], line));
             }
             fields.put(parts[0], parts[1]);
         }
@@ -59,7 +59,7 @@ public record Line(long at, String who, String what, Map<String, String> fields)
         return optional(name)
                 .orElseThrow(() ->
                         new IllegalArgumentException(
-                                "Expected the field '%s' in '%s'".formatted(name, written())));
+                                "Missing field '%s' in '%s'".formatted(name, written())));
     }
 
     Optional<String> optional(String name) {

@@ -70,13 +70,13 @@ public final class Matrix {
                 levels.stream()
                         .filter(level -> !row.containsKey(level))
                         .forEach(level ->
-                                missing.add("%s never met level %s".formatted(kind, word(level)))));
+                                missing.add("%s never hit a VM at level %s".formatted(kind, word(level)))));
         return missing;
     }
 
     public List<String> lines() {
         var lines = new ArrayList<String>();
-        lines.add(line("faults that met", LEVELS.stream().map(Matrix::word).toList()));
+        lines.add(line("faults by level", LEVELS.stream().map(Matrix::word).toList()));
         met.forEach((kind, row) ->
                 lines.add(
                         line(

@@ -61,7 +61,7 @@ final class OneBootAtATime implements Rule {
                                             NAME,
                                             seen.answer().at(),
                                             vm,
-                                            "boot %s answered in the network '%s' what was asked %d ms after boot %s had answered in '%s'"
+                                            "boot %s replied on network '%s' to a request sent %d ms after boot %s had replied on '%s'"
                                                     .formatted(
                                                             seen.boot(),
                                                             seen.from(),

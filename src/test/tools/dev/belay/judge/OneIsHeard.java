@@ -11,7 +11,7 @@ import java.util.List;
  * next question, too, do not.
  */
 final class OneIsHeard implements Rule {
-    private static final String NAME = "one is heard at a time";
+    private static final String NAME = "one instance on the network";
 
     @Override
     public List<Violation> broken(History history) {
@@ -31,7 +31,7 @@ final class OneIsHeard implements Rule {
                                             NAME,
                                             call.asked(),
                                             vm,
-                                            "%d answered who has its address, and again %d ms later"
+                                            "%d instances replied to two consecutive ARP probes, %d ms apart"
                                                     .formatted(
                                                             call.answers().size(),
                                                             (call.asked() - before.asked())

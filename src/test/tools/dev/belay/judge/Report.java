@@ -73,7 +73,7 @@ record Report(Matrix tried, Map<String, List<Long>> silences, Duration length) {
 
     List<String> lines() {
         var lines = new ArrayList<>(tried.lines());
-        lines.add("%-18s%12s%12s%12s".formatted("silence, s", "median", "99 %", "longest"));
+        lines.add("%-18s%12s%12s%12s".formatted("downtime, s", "median", "99 %", "longest"));
         silences.forEach((level, all) ->
                 lines.add(
                         "%-18s%12s%12s%12s"

@@ -1,7 +1,4 @@
-/**
- * Says from a history alone whether a cluster kept its promises. It shares nothing with what it
- * judges: no module of Belay, and the JDK only.
- */
+/** Checks a recorded history for invariant violations. The checker depends only on the JDK, so it shares no code with the system under test. */
 @NullMarked
 package dev.belay.judge;
 

@@ -76,12 +76,12 @@ public final class Command implements Conversation {
             process.getOutputStream().close();
             if (!process.waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS)) {
                 throw new IOException(
-                        "%s did not end within %d s".formatted(words.getFirst(), PATIENCE_SECONDS));
+                        "%s timed out after %d s".formatted(words.getFirst(), PATIENCE_SECONDS));
             }
             if (process.exitValue() != 0) {
                 var said = process.getInputStream().readAllBytes();
                 throw new IOException(
-                        "%s ended with %d: %s"
+                        "%s exited with code %d: %s"
                                 .formatted(
                                         words.getFirst(),
                                         process.exitValue(),

@@ -45,14 +45,14 @@ final class Database implements AutoCloseable {
     static long number(PreparedStatement question) throws SQLException {
         try (var rows = question.executeQuery()) {
             if (!rows.next()) {
-                throw new SQLException("nothing is there that was asked for: " + question);
+                throw new SQLException("query returned no rows: " + question);
             }
             return rows.getLong(1);
         }
     }
 
     private static IOException failed(SQLException e) {
-        return new IOException("the data base failed a client: " + e.getMessage(), e);
+        return new IOException("database error: " + e.getMessage(), e);
     }
 
     @Override

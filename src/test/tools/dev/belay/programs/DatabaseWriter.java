@@ -89,7 +89,7 @@ public final class DatabaseWriter implements Conversation {
             booking.setInt(1, amount);
             booking.setInt(2, to);
             if (booking.executeUpdate() != 1) {
-                throw new SQLException("there is no row " + to + " to " + update);
+                throw new SQLException("row " + to + " not found for: " + update);
             }
         }
     }

@@ -40,8 +40,7 @@ public record DebianGuest(String name, String address, Path files) {
         if (folder == null || folder.isBlank()) {
             throw new LabException(
                     FOLDER
-                            + " is not set: it names the folder that deployment/guest/programs.sh"
-                            + " prints");
+                            + " is not set; set it to the directory printed by deployment/guest/programs.sh");
         }
         return Path.of(folder);
     }
@@ -70,7 +69,7 @@ public record DebianGuest(String name, String address, Path files) {
 
     /** Waits until all its programs answer, as after a boot. */
     public void awaitPrograms(LabOptions.Progress progress) {
-        progress.say("Debian boots in VM " + name + ", which takes a minute or more");
+        progress.say("booting Debian in VM " + name + ", which takes a minute or more");
         var deadline = System.nanoTime() + BOOT.toNanos();
         for (var program :
                 List.<Map.Entry<String, Door>>of(
@@ -79,7 +78,7 @@ public record DebianGuest(String name, String address, Path files) {
                         Map.entry("Samba", Command::copyToShare),
                         Map.entry("OpenSSH", Command::login))) {
             await(program.getKey(), program.getValue(), deadline);
-            progress.say(program.getKey() + " answers");
+            progress.say(program.getKey() + " is up");
         }
     }
 
@@ -89,11 +88,11 @@ public record DebianGuest(String name, String address, Path files) {
                 if (client.ask(1)) {
                     return;
                 }
-                throw new IOException("another reply than expected");
+                throw new IOException("unexpected reply");
             } catch (IOException e) {
                 if (System.nanoTime() > deadline) {
                     throw new LabException(
-                            "%s in VM %s did not answer within %d min; at last: %s"
+                            "%s in VM %s did not respond within %d min; last error: %s"
                                     .formatted(program, name, BOOT.toMinutes(), e.getMessage()),
                             e);
                 }

@@ -29,7 +29,7 @@ public final class Terminal implements Conversation {
             int next = screen.read();
             if (next < 0) {
                 close();
-                throw new IOException("no terminal; ssh said: " + seen);
+                throw new IOException("cannot open a terminal; ssh output: " + seen);
             }
             seen.append((char) next);
         }
@@ -43,7 +43,7 @@ public final class Terminal implements Conversation {
         keyboard.flush();
         int shown = screen.read();
         if (shown < 0) {
-            throw new IOException("the terminal is gone");
+            throw new IOException("the terminal was closed");
         }
         return shown == key;
     }

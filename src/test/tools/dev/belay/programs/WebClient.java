@@ -111,7 +111,7 @@ public final class WebClient implements Conversation {
             context.init(null, trust.getTrustManagers(), null);
             return context;
         } catch (GeneralSecurityException e) {
-            throw new IOException("the certificate " + certificate + " is of no use: " + e, e);
+            throw new IOException("cannot load certificate " + certificate + ": " + e, e);
         }
     }
 
@@ -138,7 +138,7 @@ public final class WebClient implements Conversation {
             if (header.isEmpty()) {
                 var content = in.readNBytes(length);
                 if (!status.startsWith("HTTP/1.1 200 ")) {
-                    throw new IOException("the web server says " + status);
+                    throw new IOException("the web server returned " + status);
                 }
                 return content;
             }
@@ -146,7 +146,7 @@ public final class WebClient implements Conversation {
                 length = Integer.parseInt(header.substring(header.indexOf(':') + 1).strip());
             }
         }
-        throw new IOException("a reply with more than " + MOST_HEADERS + " headers");
+        throw new IOException("the response has more than " + MOST_HEADERS + " headers");
     }
 
     private String line() throws IOException {

@@ -1,4 +1,4 @@
-/** Real programs in a Debian guest, and clients of them. */
+/** A Debian guest that runs real applications, and clients for them. */
 @NullMarked
 package dev.belay.programs;
 

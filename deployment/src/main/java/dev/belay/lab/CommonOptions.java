@@ -21,10 +21,10 @@ final class CommonOptions {
             names = {"--name", "--lab"},
             paramLabel = "LAB",
             defaultValue = DEFAULT_NAME,
-            description = "Which lab (default: ${DEFAULT-VALUE}).")
+            description = "Lab name (default: ${DEFAULT-VALUE}).")
     String name = DEFAULT_NAME;
 
-    @Option(names = "--json", description = "Print the outcome as JSON.")
+    @Option(names = "--json", description = "Print the result as JSON.")
     private boolean json;
 
     final Elapsed progress = new Elapsed(System.err);
@@ -68,7 +68,7 @@ final class CommonOptions {
 
     /** The node that a subcommand is about. */
     static final class Node {
-        @Parameters(paramLabel = "NODE", description = "A node, as `belay lab status` names it.")
+        @Parameters(paramLabel = "NODE", description = "Node name, as shown by `belay lab status`.")
         String name = "";
     }
 }

@@ -26,9 +26,9 @@ import picocli.CommandLine.Option;
         name = "demo",
         mixinStandardHelpOptions = true,
         description = {
-            "Shows failovers on real QEMU: two servers and a witness on this machine, a VM, a",
-            "power cut; then a VM on two servers, and nobody notices.",
-            "Takes about two minutes and removes everything afterwards. Needs root."
+            "Demonstrate failover with real VMs in a temporary cluster on this machine.",
+            "Shows a VM restarting after a power cut, and a lockstep VM surviving one.",
+            "Takes about two minutes and cleans up afterward. Requires root."
         })
 public final class Demo implements Callable<Integer> {
     private static final String VM = "demo";
@@ -45,14 +45,14 @@ public final class Demo implements Callable<Integer> {
     private static final long LOOK_MILLIS = 10;
     private static final DateTimeFormatter CLOCK = DateTimeFormatter.ofPattern("HH:mm:ss.SSS");
 
-    @Option(names = "--keep", description = "Leave the lab running afterwards.")
+    @Option(names = "--keep", description = "Leave the lab running afterward.")
     private boolean keep;
 
     @Option(
             names = {"--name", "--lab"},
             paramLabel = "LAB",
             defaultValue = "demo",
-            description = "The name of the lab (default: ${DEFAULT-VALUE}).")
+            description = "Lab name (default: ${DEFAULT-VALUE}).")
     private String name = "demo";
 
     private final PrintStream out = System.out;
@@ -60,15 +60,15 @@ public final class Demo implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        say("Belay demo: two servers and a witness on this machine, VMs, power cuts.");
-        say("Each node is a JVM in a network namespace of its own; the VM is a real QEMU.");
+        say("Belay demo: VM failover in a lab cluster of two servers and a witness on this machine.");
+        say("Each node runs in its own network namespace. The VMs are real QEMU guests.");
         say(
-                "(A server that is lost three times within an hour is asked last for new VMs; here it is not.)");
+                "(Belay normally quarantines a server that fails three times in an hour. The demo skips that.)");
         OtherWork.much(Set.of(ProcessHandle.current().pid()))
                 .ifPresent(busy -> {
                     say(busy);
                     say(
-                            "All that follows takes longer then, and may fail. Better begin when they are done.");
+                            "The demo will be slower and may fail. For best results, run it on an idle machine.");
                 });
         finished.set(keep);
         Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().unstarted(this::tidyUp));
@@ -94,16 +94,16 @@ public final class Demo implements Callable<Integer> {
         if (finished.compareAndSet(false, true)) {
             mine().ifPresent(lab -> {
                 lab.down();
-                say("The lab is removed: no process, namespace, bridge or file is left.");
+                say("Removed the lab and all its processes, namespaces, bridges and files.");
             });
         }
     }
 
     private void howToGoOn() {
         if (keep && mine().isPresent()) {
-            say("The lab stays up. Look at it:  belay lab status --name " + name);
+            say("The lab is still up. Inspect:  belay lab status --name " + name);
             say("                               belay vm show " + VM + " --lab " + name);
-            say("Take it down:                  belay lab down --name " + name);
+            say("To remove it:                  belay lab down --name " + name);
         }
     }
 
@@ -115,11 +115,11 @@ public final class Demo implements Callable<Integer> {
         }
         OtherWork.much(own(lab.get()))
                 .ifPresent(busy -> {
-                    say("That failed, and perhaps only for want of processor time. " + busy);
-                    say("Try it again when they are done.");
+                    say("The demo failed, possibly because of high CPU load. " + busy);
+                    say("Try again when the machine is idle.");
                 });
         for (var node : lab.get().nodes()) {
-            say("The end of the log of " + node + ":");
+            say("Last log lines from " + node + ":");
             lab.get().lastLogLines(node, LOG_LINES).forEach(line -> say("    " + shortened(line)));
         }
     }
@@ -143,25 +143,25 @@ public final class Demo implements Callable<Integer> {
 
     private void show(Lab lab) {
         say("All nodes are ready: " + String.join(", ", lab.nodes()) + ".");
-        say("Creating VM '" + VM + "' at level RESTART, with a disk that is mirrored.");
+        say("Part 1: automatic restart. Creating VM '" + VM + "' with a mirrored disk at protection level 'restart'.");
         var guest = lab.vm(TestVm.of(VM).withDisk(TestVm.Disk.MIRRORED).withAwait(GUEST_PATIENCE));
         try (var client = new EchoClient(guest.address())) {
             client.start();
             await("a reply from the guest", GUEST_PATIENCE, () -> client.seen().replies() > 0);
-            say("A client sends a line every 50 ms to " + guest.address() + ", and gets it back.");
+            say("A test client is sending a request to the VM at " + guest.address() + " every 50 ms.");
             var first = running(lab);
-            say("The VM runs on " + first.node() + " (QEMU is process " + first.pid() + ").");
-            await("a copy of its disk", GUEST_PATIENCE, () -> copy(lab).isPresent());
+            say("The VM is running on " + first.node() + " (QEMU PID " + first.pid() + ").");
+            await("the disk to be mirrored", GUEST_PATIENCE, () -> copy(lab).isPresent());
             say(
                     copy(lab).orElse("")
-                            + " has a copy of its disk, which gets every write: there is no shared storage.");
+                            + " holds a synchronous mirror of the VM's disk. There is no shared storage.");
             var lines = new GuestLines(guest.address());
-            say("It has " + lines.append(LINES) + " lines on its disk, each one acknowledged.");
+            say("The guest has written " + lines.append(LINES) + " test records to its disk.");
             Shell.pause(LOOK_AROUND.toMillis());
             var before = client.seen();
-            say(before.replies() + " replies so far. Now the power of " + first.node() + " goes.");
+            say(before.replies() + " replies received so far. Cutting power to " + first.node() + ".");
             failOver(lab, client, first);
-            say("Lines on its disk now: " + lines.count() + " of " + LINES + ".");
+            say("Test records on disk after the failover: " + lines.count() + " of " + LINES + ".");
             lab.start(first.node());
         }
         lab.awaitReady(GUEST_PATIENCE);
@@ -185,52 +185,52 @@ public final class Demo implements Callable<Integer> {
         var killedAt = lab.kill(first.node());
         client.mark(killedAt);
         say(
-                "Power cut: the links of "
+                "Server "
                         + first.node()
-                        + " dropped at "
+                        + " lost power at "
                         + clock(killedAt)
-                        + ", then all of its processes were killed.");
-        await("a new QEMU", GUEST_PATIENCE, () -> !lab.qemus(VM).isEmpty());
+                        + ": its links are down and all its processes were killed.");
+        await("the VM to restart", GUEST_PATIENCE, () -> !lab.qemus(VM).isEmpty());
         var second = running(lab);
         var started = second.started();
         say(
-                "A new QEMU started on "
+                "The VM restarted on "
                         + second.node()
-                        + " (process "
+                        + " (QEMU PID "
                         + second.pid()
-                        + "); the guest boots.");
+                        + "). The guest is booting.");
         await("a reply", GUEST_PATIENCE, () -> client.seen().firstAfterMark().isPresent());
         var after = client.seen();
         var reply = after.firstAfterMark().orElseThrow();
-        say("The guest answers again, now from " + second.node() + ".");
+        say("The guest is responding again, now on " + second.node() + ".");
         Shell.pause(LOOK_AROUND.toMillis());
         after = client.seen();
         timeline(lab, killedAt);
-        say("From the power cut to the new QEMU process: " + seconds(killedAt, started));
-        say("From the power cut to the first reply:      " + seconds(killedAt, reply));
+        say("Time from power cut to VM restart:  " + seconds(killedAt, started));
+        say("Time from power cut to first reply: " + seconds(killedAt, reply));
         say(
                 "Replies: "
                         + before
-                        + " before, "
+                        + " before the power cut, "
                         + (after.replies() - before)
                         + " after"
-                        + (after.wrong() == 0 ? ", none wrong." : "; WRONG: " + after.wrong()));
+                        + (after.wrong() == 0 ? ", all correct." : "; INCORRECT: " + after.wrong()));
         after.lastBeforeSilence()
-                .ifPresent(last -> say("The client heard nothing for " + seconds(last, reply)));
+                .ifPresent(last -> say("Downtime seen by the client: " + seconds(last, reply)));
     }
 
     private static Lab.Qemu running(Lab lab) {
         var found = lab.qemus(VM);
         if (found.isEmpty()) {
-            throw new LabException("no QEMU of VM " + VM + " is running on any server");
+            throw new LabException("VM " + VM + " is not running on any server");
         }
         if (found.size() > 1) {
             throw new LabException(
                     "VM "
                             + VM
-                            + " runs twice, on "
+                            + " is running on more than one server ( "
                             + String.join(", ", found.stream().map(Lab.Qemu::node).toList())
-                            + ": this must never happen");
+                            + "); this is a split brain and must never happen");
         }
         return found.getFirst();
     }
@@ -240,12 +240,12 @@ public final class Demo implements Callable<Integer> {
     private void timeline(Lab lab, Instant killedAt) {
         var report = report(lab);
         if (report.isEmpty()) {
-            say("(No node has a report of the failover.)");
+            say("(No failover report is available.)");
             return;
         }
         var last = report.get();
         say(
-                "What Belay says about it: failover "
+                "Timeline of failover "
                         + last.path("number").asText()
                         + ", "
                         + last.path("cause").asText()
@@ -255,8 +255,8 @@ public final class Demo implements Callable<Integer> {
                         + last.path("to").asText()
                         + ", "
                         + last.path("totalMs").asText()
-                        + " ms in all:");
-        line("after the cut", "where", "what", "took");
+                        + " ms total:");
+        line("SINCE CUT", "NODE", "STEP", "DURATION");
         for (var step : last.path("steps")) {
             var at = instant(step.path("at"));
             var after =
@@ -318,7 +318,7 @@ public final class Demo implements Callable<Integer> {
         while (!done.getAsBoolean()) {
             if (System.nanoTime() > deadline) {
                 throw new LabException(
-                        "waited for " + what + " for " + patience.toSeconds() + " s, in vain");
+                        "timed out waiting for " + what + " after " + patience.toSeconds() + " s");
             }
             Shell.pause(lookMillis);
         }

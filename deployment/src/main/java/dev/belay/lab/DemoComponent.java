@@ -22,29 +22,29 @@ final class DemoComponent {
 
     void show() {
         say.accept("");
-        say.accept("And a single disk? Creating VM '" + VM + "' at level COMPONENT.");
+        say.accept("Part 3: disk failure. Creating VM '" + VM + "' at protection level 'component'.");
         var guest =
                 lab.vm(
                         TestVm.of(VM)
                                 .withLevel("COMPONENT")
                                 .withDisk(TestVm.Disk.MIRRORED)
                                 .withAwait(PATIENCE));
-        await("a copy of its disk", () -> !text("secondary").isEmpty());
+        await("the disk to be mirrored", () -> !text("secondary").isEmpty());
         var server = text("primary");
         var lines = new GuestLines(guest.address());
         lines.append(LINES);
         try (var client = new SteadyClient(guest.address(), BETWEEN_LINES)) {
             lab.fail(server, PartFault.DISK_ERROR);
-            say.accept("The disk of " + server + " fails: each read, each write.");
+            say.accept("The disk in " + server + " has failed: every read and write returns an error.");
             lines.append(LINES);
-            await("the VM to leave that server", () -> !text("primary").equals(server));
+            await("the VM to migrate off the degraded server", () -> !text("primary").equals(server));
             lines.append(LINES);
             var seen = client.seenSoon();
             if (!seen.isFlawless()) {
-                throw new LabException("the client noticed it: " + seen);
+                throw new LabException("the client lost its connection or got an incorrect reply: " + seen);
             }
             say.accept(
-                    "The guest went on over the copy on %s, and runs there now. The client's longest wait: %d ms. Lines on its disk: %d of %d."
+                    "The VM kept running from its mirror and was live-migrated to %s. Slowest reply: %d ms. Test records on disk: %d of %d."
                             .formatted(
                                     text("primary"),
                                     seen.longest().toMillis(),

@@ -28,7 +28,7 @@ final class DemoLockstep {
 
     void show() {
         say.accept("");
-        say.accept("The finale. Creating VM '" + VM + "' at level SYSTEM: it runs on two servers.");
+        say.accept("Part 2: fault tolerance. Creating VM '" + VM + "' at protection level 'system', which runs it on two servers in lockstep.");
         var guest =
                 lab.vm(
                         TestVm.of(VM)
@@ -39,7 +39,7 @@ final class DemoLockstep {
         var lines = new GuestLines(guest.address());
         try (var client = new SteadyClient(guest.address(), BETWEEN_LINES)) {
             say.accept(
-                    "A client opens one TCP connection to %s and holds it from here on. It sends a line %d ms after each reply."
+                    "A test client keeps one TCP connection to %s open and sends a request %d ms after each reply."
                             .formatted(guest.address(), BETWEEN_LINES.toMillis()));
             Shell.pause(LOOK_AROUND.toMillis());
             var first = text("primary");
@@ -50,7 +50,7 @@ final class DemoLockstep {
             lines.append(LINES);
             cut(text("primary"), client);
             say.accept(
-                    "One connection, three power cuts, %d replies: none lost, none wrong, none twice. Lines on its disk: %d of %d."
+                    "The connection survived three power cuts. %d replies: none lost, corrupted or duplicated. Test records on disk: %d of %d."
                             .formatted(
                                     flawless(client.seen()).replies(), lines.count(), 3 * LINES));
         }
@@ -63,23 +63,23 @@ final class DemoLockstep {
         lab.kill(dying);
         var before = client.seen().replies();
         say.accept(
-                "Power cut: %s is gone, %s, after %d replies."
+                "Cut power to %s (%s) after %d replies."
                         .formatted(
                                 dying,
-                                ranThere ? "on which it ran" : "which had its second copy",
+                                ranThere ? "the primary" : "the secondary",
                                 before));
         await(
-                "the other server to go on",
+                "the VM to continue on the surviving server",
                 () -> isAloneWithout(dying) && client.seen().replies() > before + MORE_REPLIES);
         say.accept(
-                "It goes on, on %s. The client's longest wait for a reply: %d ms."
-                        .formatted(text("primary"), flawless(client.seen()).longest().toMillis()));
+                "%s %s. Slowest reply: %d ms."
+                        .formatted(ranThere ? "Failed over to" : "Still running on", text("primary"), flawless(client.seen()).longest().toMillis()));
         client.forget();
         lab.start(dying);
-        say.accept(dying + " is switched on again.");
+        say.accept(dying + " is powered on again. Restoring lockstep.");
         protectedAgain();
         say.accept(
-                "The client's longest wait meanwhile: %d ms."
+                "Slowest reply while restoring lockstep: %d ms."
                         .formatted(flawless(client.seenSoon()).longest().toMillis()));
         Shell.pause(LOOK_AROUND.toMillis());
     }
@@ -94,7 +94,7 @@ final class DemoLockstep {
      */
     private static SteadyClient.Seen flawless(SteadyClient.Seen seen) {
         if (!seen.isFlawless()) {
-            throw new LabException("the client noticed it: " + seen);
+            throw new LabException("the client lost its connection or got an incorrect reply: " + seen);
         }
         return seen;
     }
@@ -104,7 +104,7 @@ final class DemoLockstep {
         say.accept(
                 String.format(
                         Locale.ROOT,
-                        "Protected: it runs on %s, and %s is in lockstep with it.",
+                        "The VM is protected: primary on %s, secondary on %s.",
                         text("primary"),
                         text("secondary")));
     }

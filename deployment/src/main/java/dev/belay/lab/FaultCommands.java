@@ -16,9 +16,8 @@ final class FaultCommands {
             name = "kill",
             mixinStandardHelpOptions = true,
             description = {
-                "Cuts a node's power: its links drop first, silently, then everything on it is"
-                        + " killed.",
-                "Its disk stays. `belay lab start` powers it on again."
+                "Cut a node's power: silently drop its links, then kill all its processes.",
+                "Its disks are kept. Use `belay lab start` to power it on again."
             })
     static final class Kill implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
@@ -26,7 +25,7 @@ final class FaultCommands {
 
         @Option(
                 names = "--process",
-                description = "Kill everything that runs on it, but leave its links up.")
+                description = "Kill all processes on the node, but leave its links up.")
         private boolean process;
 
         @Override
@@ -35,10 +34,10 @@ final class FaultCommands {
             if (process) {
                 var at = lab.killProcesses(node.name);
                 return common.done(
-                        node.name, "kill-process", "everything on " + node.name + " killed", at);
+                        node.name, "kill-process", "all processes on " + node.name + " killed", at);
             }
             var at = lab.kill(node.name);
-            return common.done(node.name, "kill", "power of " + node.name + " cut", at);
+            return common.done(node.name, "kill", "power to " + node.name + " cut", at);
         }
     }
 
@@ -46,8 +45,8 @@ final class FaultCommands {
             name = "shutdown",
             mixinStandardHelpOptions = true,
             description = {
-                "Shuts a node's machine down in order: its VMs leave first, or are shut down.",
-                "Returns when it is off. `belay lab start` powers it on again."
+                "Shut down a node gracefully, after migrating or shutting down its VMs.",
+                "Waits until the node is off. Use `belay lab start` to power it on again."
             })
     static final class ShutDown implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
@@ -56,7 +55,7 @@ final class FaultCommands {
         @Override
         public Integer call() {
             var at = common.lab().shutDown(node.name);
-            return common.done(node.name, "shutdown", node.name + " is shut down", at);
+            return common.done(node.name, "shutdown", node.name + " shut down", at);
         }
     }
 
@@ -64,8 +63,8 @@ final class FaultCommands {
             name = "crash",
             mixinStandardHelpOptions = true,
             description = {
-                "Kills a node's JVM; its guests pause if it is not back within its lease, and go on.",
-                "Its supervisor starts it again at once, as systemd does in production."
+                "Kill a node's JVM. A supervisor restarts it immediately, as systemd would.",
+                "If the node's lease expires first, its VMs pause until it is back."
             })
     static final class Crash implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
@@ -73,21 +72,21 @@ final class FaultCommands {
 
         @Option(
                 names = "--no-restart",
-                description = "Stop the supervisor, too: the JVM stays away until `lab start`.")
+                description = "Also stop the supervisor, so the JVM stays down until `lab start`.")
         private boolean noRestart;
 
         @Override
         public Integer call() {
             var lab = common.lab();
             var at = noRestart ? lab.crashForGood(node.name) : lab.crash(node.name);
-            return common.done(node.name, "crash", "JVM of " + node.name + " killed", at);
+            return common.done(node.name, "crash", "JVM on " + node.name + " killed", at);
         }
     }
 
     @Command(
             name = "pause",
             mixinStandardHelpOptions = true,
-            description = "Stops everything on a node (SIGSTOP).")
+            description = "Pause all processes on a node (SIGSTOP).")
     static final class Pause implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
         @Mixin private CommonOptions.Node node = new CommonOptions.Node();
@@ -95,14 +94,14 @@ final class FaultCommands {
         @Override
         public Integer call() {
             common.lab().pause(node.name);
-            return common.done(node.name, "pause", "everything on " + node.name + " is stopped");
+            return common.done(node.name, "pause", "all processes on " + node.name + " paused");
         }
     }
 
     @Command(
             name = "resume",
             mixinStandardHelpOptions = true,
-            description = "Lets a paused node go on (SIGCONT).")
+            description = "Resume a paused node (SIGCONT).")
     static final class Resume implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
         @Mixin private CommonOptions.Node node = new CommonOptions.Node();
@@ -110,7 +109,7 @@ final class FaultCommands {
         @Override
         public Integer call() {
             common.lab().resume(node.name);
-            return common.done(node.name, "resume", "everything on " + node.name + " goes on");
+            return common.done(node.name, "resume", "all processes on " + node.name + " resumed");
         }
     }
 
@@ -118,8 +117,8 @@ final class FaultCommands {
             name = "cut",
             mixinStandardHelpOptions = true,
             description = {
-                "Lets a node's cluster network drop every packet, silently.",
-                "The client network stays: its API and its guests can be reached."
+                "Silently drop a node's cluster traffic.",
+                "The node's API and VMs remain reachable on the client network."
             })
     static final class Cut implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
@@ -130,7 +129,7 @@ final class FaultCommands {
                 defaultValue = "both",
                 converter = Words.DirectionWord.class,
                 description = {
-                    "in: only what others send to it; out: only what it sends; or both",
+                    "Traffic to drop: in, out or both",
                     "(default: ${DEFAULT-VALUE})."
                 })
         private Lab.Direction direction = Lab.Direction.BOTH;
@@ -138,7 +137,7 @@ final class FaultCommands {
         @Option(
                 names = "--from",
                 paramLabel = "NODE",
-                description = "Only what goes between it and this one; everybody else hears both.")
+                description = "Only drop traffic between the node and this peer.")
         private Optional<String> other = Optional.empty();
 
         @Override
@@ -149,13 +148,13 @@ final class FaultCommands {
                         node.name,
                         "cut",
                         switch (direction) {
-                            case IN -> node.name + " does not hear " + other.get();
-                            case OUT -> other.get() + " does not hear " + node.name;
+                            case IN -> node.name + " no longer receives cluster traffic from " + other.get();
+                            case OUT -> other.get() + " no longer receives cluster traffic from " + node.name;
                             case BOTH ->
                                     node.name
                                             + " and "
                                             + other.get()
-                                            + " do not hear each other; the others hear both";
+                                            + " are cut off from each other; other nodes are unaffected";
                         });
             }
             common.lab().cut(node.name, direction);
@@ -163,12 +162,12 @@ final class FaultCommands {
                     node.name,
                     "cut",
                     switch (direction) {
-                        case IN -> "nothing reaches " + node.name + " on the cluster network";
+                        case IN -> "dropping all traffic to " + node.name + " on the cluster network";
                         case OUT ->
-                                "nothing that "
+                                "dropping all traffic from "
                                         + node.name
-                                        + " sends on the cluster network arrives";
-                        case BOTH -> "the cluster network of " + node.name + " is cut";
+                                        + " on the cluster network";
+                        case BOTH -> "the cluster link on " + node.name + " is cut";
                     });
         }
     }
@@ -176,7 +175,7 @@ final class FaultCommands {
     @Command(
             name = "heal",
             mixinStandardHelpOptions = true,
-            description = "Undoes every cut of a node.")
+            description = "Restore a node's cluster link, undoing all cuts.")
     static final class Heal implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
         @Mixin private CommonOptions.Node node = new CommonOptions.Node();
@@ -185,7 +184,7 @@ final class FaultCommands {
         public Integer call() {
             common.lab().heal(node.name);
             return common.done(
-                    node.name, "heal", "the cluster network of " + node.name + " is whole");
+                    node.name, "heal", "the cluster link on " + node.name + " is restored");
         }
     }
 
@@ -193,8 +192,8 @@ final class FaultCommands {
             name = "flap",
             mixinStandardHelpOptions = true,
             description = {
-                "Cuts and heals a node's cluster network in turn, and leaves it whole.",
-                "Returns when it is over."
+                "Repeatedly cut and restore a node's cluster link.",
+                "Waits until the time is up and leaves the link working."
             })
     static final class Flap implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
@@ -205,7 +204,7 @@ final class FaultCommands {
                 paramLabel = "TIME",
                 defaultValue = "1s",
                 converter = Words.DurationWord.class,
-                description = "How long each cut and each pause lasts (default: ${DEFAULT-VALUE}).")
+                description = "Length of each down and up period (default: ${DEFAULT-VALUE}).")
         private Duration every = Duration.ofSeconds(1);
 
         @Option(
@@ -213,7 +212,7 @@ final class FaultCommands {
                 paramLabel = "TIME",
                 defaultValue = "1m",
                 converter = Words.DurationWord.class,
-                description = "How long all of it lasts (default: ${DEFAULT-VALUE}).")
+                description = "Total duration (default: ${DEFAULT-VALUE}).")
         private Duration span = Duration.ofMinutes(1);
 
         @Override
@@ -222,7 +221,7 @@ final class FaultCommands {
             return common.done(
                     node.name,
                     "flap",
-                    "the cluster network of " + node.name + " flapped and is whole");
+                    "the cluster link on " + node.name + " has stopped flapping and is restored");
         }
     }
 
@@ -230,7 +229,7 @@ final class FaultCommands {
             name = "clock",
             mixinStandardHelpOptions = true,
             description = {
-                "Lets a node's wall clock jump; the clocks that measure time go on.",
+                "Shift a node's wall clock. Monotonic clocks are unaffected.",
                 "The lab must have been started with --fake-clock."
             })
     static final class Clock implements Callable<Integer> {
@@ -239,10 +238,10 @@ final class FaultCommands {
 
         @Parameters(
                 index = "1",
-                paramLabel = "AHEAD",
+                paramLabel = "OFFSET",
                 converter = Words.DurationWord.class,
                 description =
-                        "+1h, +30s, …: ahead of this machine's clock; -- -1h: behind; 0: like it.")
+                        "Offset from the host's clock: +1h or +30s (ahead), -- -1h (behind), 0 (reset).")
         private Duration ahead = Duration.ZERO;
 
         @Override
@@ -251,7 +250,7 @@ final class FaultCommands {
             return common.done(
                     node.name,
                     "clock",
-                    "the clock of " + node.name + " differs by " + ahead.toSeconds() + " s");
+                    "the clock on " + node.name + " is offset by " + ahead.toSeconds() + " s");
         }
     }
 }

@@ -61,13 +61,13 @@ final class FileSystemShutdown {
             var _ = (int) CLOSE.invokeExact(file);
             if (failed != 0) {
                 throw new LabException(
-                        "the kernel does not shut down the file system at %s: it takes an ext4, and Linux 4.11 or newer"
+                        "cannot shut down the file system at %s: ext4 and Linux 4.11 or later are required"
                                 .formatted(mounted));
             }
         } catch (RuntimeException | Error e) {
             throw e;
         } catch (Throwable e) {
-            throw new IllegalStateException("the kernel could not be called", e);
+            throw new IllegalStateException("system call failed", e);
         }
     }
 }

@@ -47,12 +47,12 @@ final class GuestLines {
                 socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
                 reply = in.readLine();
                 if (reply == null) {
-                    throw new IOException("it closed the connection");
+                    throw new IOException("the guest closed the connection");
                 }
             }
             return Long.parseLong(reply.split(" ", 2)[0]);
         } catch (IOException e) {
-            throw new LabException("the guest's disk does not answer: " + e.getMessage(), e);
+            throw new LabException("the guest's disk service is not responding: " + e.getMessage(), e);
         }
     }
 }

@@ -61,11 +61,11 @@ final class LabApi {
             var answer = send(QUICK, request(QUICK, api, "/api/v1/health/ready").GET().build());
             return answer.statusCode() == 200 ? Optional.empty() : Optional.of(why(answer));
         } catch (ConnectException e) {
-            return Optional.of("does not answer yet");
+            return Optional.of("not responding yet");
         } catch (HttpTimeoutException e) {
-            return Optional.of("does not answer");
+            return Optional.of("not responding");
         } catch (IOException e) {
-            return Optional.of("does not answer properly: " + e.getMessage());
+            return Optional.of("health check failed: " + e.getMessage());
         }
     }
 
@@ -94,8 +94,8 @@ final class LabApi {
     private static String why(HttpResponse<String> answer) {
         var why = body(answer).path("why").asText("");
         return why.isEmpty()
-                ? "answers %d: %s".formatted(answer.statusCode(), problem(answer))
-                : "is not ready: " + why;
+                ? "HTTP %d: %s".formatted(answer.statusCode(), problem(answer))
+                : "not ready: " + why;
     }
 
     /**
@@ -136,7 +136,7 @@ final class LabApi {
         return ask(PATIENT, apis, path, method, body, failures)
                 .orElseThrow(() ->
                         new LabException(
-                                "no node took " + path + ":\n  " + String.join("\n  ", failures)));
+                                "no node accepted the request for " + path + ":\n  " + String.join("\n  ", failures)));
     }
 
     /**
@@ -174,7 +174,7 @@ final class LabApi {
                     old = old.or(() -> Optional.of(answer));
                 }
             } catch (ConnectException | HttpConnectTimeoutException e) {
-                failures.add(api + ": does not answer");
+                failures.add(api + ": not responding");
             } catch (IOException e) {
                 failures.add(api + ": " + e.getMessage());
                 isLate = e instanceof HttpTimeoutException || isLate;
@@ -214,12 +214,12 @@ final class LabApi {
                 answer.request().method()
                         + " "
                         + answer.uri()
-                        + " was refused ("
+                        + " was rejected ("
                         + answer.statusCode()
                         + "): "
                         + problem(answer)
                         + (answer.statusCode() == 401
-                                ? " The lab's own commands cannot log in: use belay login and belay vm, or start a new lab."
+                                ? " Lab commands cannot log in. Use belay login and belay vm, or start a new lab."
                                 : ""));
     }
 
@@ -251,7 +251,7 @@ final class LabApi {
             return LabStore.JSON.readTree(answer.body());
         } catch (JsonProcessingException e) {
             throw new LabException(
-                    answer.uri() + " did not answer with JSON: " + shortened(answer), e);
+                    answer.uri() + " did not return JSON: " + shortened(answer), e);
         }
     }
 }

@@ -14,8 +14,8 @@ import picocli.CommandLine.Spec;
         name = "lab",
         mixinStandardHelpOptions = true,
         description = {
-            "A real cluster on this machine, to try things out and to break them.",
-            "Every node is a JVM of its own in a network namespace of its own. Needs root."
+            "Run a test cluster on this machine and inject faults into it.",
+            "Each node is a JVM in its own network namespace. Requires root."
         },
         subcommands = {
             LifeCommands.Up.class,
@@ -42,7 +42,7 @@ public final class LabCommand implements Runnable {
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "what should the lab do?");
+        throw new ParameterException(spec.commandLine(), "Missing subcommand");
     }
 
     /**

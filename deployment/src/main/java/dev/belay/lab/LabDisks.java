@@ -156,12 +156,12 @@ final class LabDisks {
     void require(String server) {
         if (!has(server)) {
             throw new LabException(
-                    "%s has no disk of its own that could fail: %s"
+                    "cannot inject a disk fault because %s has no dedicated VM disk: %s"
                             .formatted(
                                     server,
                                     Files.exists(whyNone())
                                             ? read(whyNone())
-                                            : "only servers of a new lab have"));
+                                            : "only servers in a newly created lab have one"));
         }
     }
 
@@ -198,7 +198,7 @@ final class LabDisks {
             var left = store.getUsableSpace();
             if (left > 0) {
                 throw new LabException(
-                        "the disk of %s still has room for %d bytes".formatted(server, left));
+                        "cannot fill the disk on %s: %d bytes are still free".formatted(server, left));
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -218,7 +218,7 @@ final class LabDisks {
                 Path.of("/sys/fs/ext4")
                         .resolve(Path.of(device).getFileName())
                         .resolve("trigger_fs_error"),
-                "made by the lab");
+                "injected by the lab");
     }
 
     /** Replaces a disk whose file system has failed. What was on it is kept. */
@@ -236,7 +236,7 @@ final class LabDisks {
             var check = Shell.attempt("", "e2fsck", "-f", "-y", image.toString());
             if (check.code() >= NOT_MENDED) {
                 throw new LabException(
-                        "the disk of %s cannot be mended: %s%s"
+                        "cannot repair the disk on %s: %s%s"
                                 .formatted(server, check.out(), check.err()));
             }
             mount(server);

@@ -27,7 +27,7 @@ final class LabFaults {
         var state = lab.state();
         var victim = state.node(node);
         if (!lab.isPowered(node)) {
-            throw new LabException(node + " is off already");
+            throw new LabException(node + " is already off");
         }
         var network = new LabNetwork(state);
         var at = network.dropLinks(victim);
@@ -49,7 +49,7 @@ final class LabFaults {
         files.supervisor().ifPresent(lab.processes(node)::kill);
         jvm.flatMap(pid -> ProcessHandle.of(pid))
                 .ifPresent(process -> {
-                    lab.progress().say(node + " shuts down: its VMs leave first");
+                    lab.progress().say(node + " is shutting down; evacuating its VMs first");
                     process.destroy();
                     await(process, SHUTDOWN);
                 });
@@ -88,7 +88,7 @@ final class LabFaults {
         var pid =
                 lab.jvm(node)
                         .orElseThrow(
-                                () -> new LabException("the JVM of " + node + " is not running"));
+                                () -> new LabException("the JVM on " + node + " is not running"));
         var at = Instant.now();
         lab.processes(node).kill(pid);
         return at;
@@ -132,7 +132,7 @@ final class LabFaults {
      */
     void cut(String node, String other, Lab.Direction direction) {
         if (node.equals(other)) {
-            throw new LabUsageException(node + " has no cable to itself; name another node");
+            throw new LabUsageException(node + " cannot be cut off from itself; specify another node");
         }
         var state = lab.state();
         new LabNetwork(state)
@@ -163,7 +163,7 @@ final class LabFaults {
     void flap(String node, Duration every, Duration span) {
         if (every.toMillis() < SHORTEST_FLAP_MILLIS) {
             throw new LabUsageException(
-                    "a link flaps every " + SHORTEST_FLAP_MILLIS + " ms at the most often");
+                    "the flap interval must be at least " + SHORTEST_FLAP_MILLIS + " ms");
         }
         var state = lab.state();
         var cable = state.node(node);
@@ -185,10 +185,9 @@ final class LabFaults {
         var files = lab.files(lab.state().node(node).name());
         if (!files.hasClock()) {
             throw new LabException(
-                    "the nodes of lab "
+                    "the nodes in lab "
                             + lab.name()
-                            + " have this machine's clock: `belay lab up --fake-clock` gives each"
-                            + " one of its own");
+                            + " use the host's clock; start the lab with `belay lab up --fake-clock`");
         }
         files.setClock(ahead);
     }

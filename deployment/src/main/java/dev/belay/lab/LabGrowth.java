@@ -60,7 +60,7 @@ final class LabGrowth {
     private void join(String name, Role role) {
         if (!lab.state().joining()) {
             throw new LabException(
-                    "the nodes of lab " + lab.name() + " have a list of all, so none can join");
+                    "lab " + lab.name() + " uses a static node list, so nodes cannot join");
         }
         try (var _ = LabStore.lock()) {
             var state =

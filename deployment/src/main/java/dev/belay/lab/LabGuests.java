@@ -84,7 +84,7 @@ final class LabGuests {
                 lab.apis(),
                 "/api/v1/vms/" + guest.name() + "/protect?level=system",
                 LabStore.JSON.createObjectNode());
-        lab.progress().say("VM " + guest.name() + " is raised to level SYSTEM");
+        lab.progress().say("VM " + guest.name() + " is now set to protection level 'system'");
         return guest;
     }
 
@@ -113,7 +113,7 @@ final class LabGuests {
                                                                 current.guests().values())));
         var address = String.valueOf(state.guests().get(vm));
         LabApi.post(lab.apis(), "/api/v1/vms", spec.apply(address));
-        lab.progress().say("VM " + vm + " is created; its address is " + address);
+        lab.progress().say("VM " + vm + " created with address " + address);
         return new Guest(vm, address);
     }
 
@@ -122,7 +122,7 @@ final class LabGuests {
         var said = "";
         while (true) {
             var now = LabApi.get(lab.apis(), "/api/v1/vms/" + vm);
-            var how = now.map(view -> view.path("explanation").asText()).orElse("it is not there");
+            var how = now.map(view -> view.path("explanation").asText()).orElse("Not found.");
             if (!how.equals(said)) {
                 said = how;
                 lab.progress().say("VM " + vm + ": " + how);
@@ -132,7 +132,7 @@ final class LabGuests {
             }
             if (System.nanoTime() > deadline) {
                 throw new LabException(
-                        "VM %s did not get into lockstep within %d s: %s It is tried on; `belay vm show %s --lab %s` says how far it is"
+                        "VM %s did not establish lockstep within %d s: %s Belay keeps trying; check progress with `belay vm show %s --lab %s`"
                                 .formatted(vm, patience.toSeconds(), how, vm, lab.name()));
             }
             Shell.pause(4 * LOOK_MILLIS);
@@ -146,7 +146,7 @@ final class LabGuests {
         while (true) {
             var answer = ask(address);
             if (answer.isPresent()) {
-                lab.progress().say("the guest at " + address + " answers: " + answer.get());
+                lab.progress().say("the guest at " + address + " is up (boot ID, uptime, requests served): " + answer.get());
                 return answer.get();
             }
             var now = System.nanoTime();
@@ -154,13 +154,13 @@ final class LabGuests {
                 throw new LabException(
                         "the guest at "
                                 + address
-                                + " did not answer on port "
+                                + " did not respond on port "
                                 + GUEST_PORT
                                 + " within "
                                 + patience.toSeconds()
-                                + " s; `belay vm list --lab "
+                                + " s; run `belay vm list --lab "
                                 + lab.name()
-                                + "` says how Belay sees it");
+                                + "` to check its state");
             }
             if (now - reported > TimeUnit.SECONDS.toNanos(REPORT_SECONDS)) {
                 reported = now;

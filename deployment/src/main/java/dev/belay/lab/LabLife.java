@@ -35,7 +35,7 @@ final class LabLife {
         checkMachine();
         if (options.fakeClock() && !NodeFiles.canMakeClocks()) {
             throw new LabException(
-                    "clocks of the nodes' own need `gcc` on the PATH (Debian: apt-get install gcc)");
+                    "fake clocks require `gcc` on the PATH (Debian: apt-get install gcc)");
         }
         var program =
                 options.program().isEmpty() ? NodeFiles.installedProgram() : options.program();
@@ -127,7 +127,7 @@ final class LabLife {
                 .ifPresent(why ->
                         lab.progress()
                                 .say(
-                                        "%s has no disk of its own for VMs, so none can fail: %s"
+                                        "%s has no dedicated VM disk, so disk faults are unavailable: %s"
                                                 .formatted(server, why)));
     }
 
@@ -181,26 +181,26 @@ final class LabLife {
             if (trace.lab().equals(name)) {
                 if (!theirs.home().equals(store.home()) && state.isPresent()) {
                     throw new LabException(
-                            "a lab '"
+                            "lab '"
                                     + name
-                                    + "' lives in "
+                                    + "' already exists in "
                                     + theirs.home()
-                                    + " already; take another name, or BELAY_LAB_HOME="
+                                    + "; choose another name or set BELAY_LAB_HOME="
                                     + theirs.home());
                 }
             } else if (state.isEmpty() || isAbandoned(state.get())) {
-                lab.progress().say("removing what is left of lab " + trace.lab());
+                lab.progress().say("cleaning up abandoned lab " + trace.lab());
                 remove(theirs, trace.lab());
             }
         }
         for (var other : store.names()) {
             if (!other.equals(name) && store.read(other).filter(LabLife::isAbandoned).isPresent()) {
-                lab.progress().say("removing what is left of lab " + other);
+                lab.progress().say("cleaning up abandoned lab " + other);
                 remove(store, other);
             }
         }
         if (existing.isPresent()) {
-            lab.progress().say("removing the earlier lab " + name);
+            lab.progress().say("removing existing lab " + name);
         }
         remove(store, name);
     }
@@ -222,12 +222,12 @@ final class LabLife {
             throw new LabException(
                     "lab "
                             + name
-                            + " is up ("
+                            + " is already up ("
                             + String.join(", ", running)
-                            + (running.size() == 1 ? " runs" : " run")
-                            + "): `belay lab down --name "
+                            + (running.size() == 1 ? " is running" : " are running")
+                            + "); remove it with `belay lab down --name "
                             + name
-                            + "` takes it down, `--replace` does both, `--name` gives another one");
+                            + "`, recreate it with `--replace`, or choose another `--name`");
         }
     }
 
@@ -255,7 +255,7 @@ final class LabLife {
 
     private static LabState earlier(Path folder) {
         return LabStore.read(folder)
-                .orElseThrow(() -> new LabException("there is no lab's folder at " + folder));
+                .orElseThrow(() -> new LabException("no lab found in " + folder));
     }
 
     private void copyData(Path earlier) {
@@ -306,7 +306,7 @@ final class LabLife {
         for (var tool : List.of("ip", "nft", "setsid", "bash")) {
             if (!Shell.isInstalled(tool)) {
                 throw new LabException(
-                        "the lab needs `"
+                        "the lab requires `"
                                 + tool
                                 + "` on the PATH (Debian: apt-get install iproute2 nftables"
                                 + " util-linux bash)");
@@ -315,10 +315,10 @@ final class LabLife {
         try {
             if (!Integer.valueOf(0).equals(Files.getAttribute(Path.of("/proc/self"), "unix:uid"))) {
                 throw new LabException(
-                        "the lab makes network namespaces and bridges, so it needs root: sudo it");
+                        "the lab requires root to create network namespaces and bridges; run it with sudo");
             }
         } catch (IOException e) {
-            throw new LabException("cannot see who runs this: " + e.getMessage(), e);
+            throw new LabException("cannot determine the current user: " + e.getMessage(), e);
         }
     }
 }

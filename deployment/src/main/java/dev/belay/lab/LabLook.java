@@ -43,7 +43,7 @@ final class LabLook {
             }
             return new LabStatus(lab.name(), lab.folder(), List.copyOf(nodes));
         } catch (java.util.concurrent.ExecutionException e) {
-            throw new LabException("cannot look at the nodes: " + e.getCause(), e);
+            throw new LabException("cannot get node status: " + e.getCause(), e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new LabException("interrupted", e);
@@ -61,13 +61,13 @@ final class LabLook {
         var powered = lab.isPowered(node.name());
         if (!powered) {
             state = State.OFF;
-            why = "its power is cut";
+            why = "powered off";
         } else if (!all.isEmpty() && all.stream().allMatch(NodeProcesses.Running::isStopped)) {
             state = State.PAUSED;
-            why = "all of its processes are stopped";
+            why = "all processes are paused";
         } else if (jvm.isEmpty()) {
             state = supervised ? State.RESTARTING : State.STOPPED;
-            why = supervised ? "its JVM is about to be started" : "its JVM does not run";
+            why = supervised ? "JVM is restarting" : "JVM is not running";
         } else {
             var reason = LabApi.whyNotReady(node.api());
             state = reason.isEmpty() ? State.READY : State.NOT_READY;
@@ -126,10 +126,10 @@ final class LabLook {
                             .filter(node -> startsSince(node, startsBefore) >= HOPELESS_STARTS)
                             .toList();
             if (!hopeless.isEmpty()) {
-                throw notReady("keeps ending as soon as it is started", hopeless);
+                throw notReady("keeps exiting during startup", hopeless);
             }
             if (now - began > patience.toNanos()) {
-                throw notReady("did not get ready within " + patience.toSeconds() + " s", waiting);
+                throw notReady("did not become ready within " + patience.toSeconds() + " s", waiting);
             }
             if (now - reported > TimeUnit.SECONDS.toNanos(REPORT_SECONDS)) {
                 reported = now;
@@ -150,7 +150,7 @@ final class LabLook {
             while (LabApi.isVersionPending(node.api())) {
                 if (System.nanoTime() - began > timeout.toNanos()) {
                     throw notReady(
-                            "did not reach the newest cluster version within %d s"
+                            "did not reach the latest cluster version within %d s"
                                     .formatted(timeout.toSeconds()),
                             List.of(look(node, Map.of())));
                 }
@@ -194,11 +194,11 @@ final class LabLook {
                     .lastLines(LOG_LINES)
                     .forEach(line -> text.append("    ").append(line).append('\n'));
         }
-        text.append("`belay lab status --name ")
+        text.append("If the lab still exists, inspect it with `belay lab status --name ")
                 .append(lab.name())
-                .append("` says more while the lab is there, `belay lab down --name ")
+                .append("` or remove it with `belay lab down --name ")
                 .append(lab.name())
-                .append("` removes it.");
+                .append("`.");
         return new LabException(text.toString());
     }
 }

@@ -512,7 +512,7 @@ final class LabNetwork {
         try {
             return LabStore.JSON.readTree(text.isBlank() ? "[]" : text);
         } catch (JsonProcessingException e) {
-            throw new LabException("cannot read what the system printed: " + text, e);
+            throw new LabException("cannot parse command output: " + text, e);
         }
     }
 }

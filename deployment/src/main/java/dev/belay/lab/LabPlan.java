@@ -57,8 +57,7 @@ final class LabPlan {
             throw new LabUsageException(
                     "'"
                             + name
-                            + "' will not do as the name of a lab: it takes up to 20 small letters,"
-                            + " digits and '-', a letter first");
+                            + "' is not a valid lab name: use up to 20 lowercase letters, digits and '-', starting with a letter");
         }
         return name;
     }
@@ -68,8 +67,7 @@ final class LabPlan {
             throw new LabUsageException(
                     "'"
                             + name
-                            + "' will not do as the name of a VM here: it takes up to 40 small"
-                            + " letters, digits and '-'");
+                            + "' is not a valid name for a lab VM: use up to 40 lowercase letters, digits and '-'");
         }
         return name;
     }
@@ -82,11 +80,11 @@ final class LabPlan {
     static List<Planned> nodes(int servers, int witnesses) {
         if (servers < 1 || servers > SERVERS.size()) {
             throw new LabUsageException(
-                    "a lab has 1 to " + SERVERS.size() + " servers, not " + servers);
+                    "a lab must have 1 to " + SERVERS.size() + " servers, not " + servers);
         }
         if (witnesses < 0 || witnesses > MOST_WITNESSES) {
             throw new LabUsageException(
-                    "a lab has 0 to " + MOST_WITNESSES + " witnesses, not " + witnesses);
+                    "a lab must have 0 to " + MOST_WITNESSES + " witnesses, not " + witnesses);
         }
         var voters = voters(servers + witnesses);
         var votingWitnesses = Math.min(witnesses, voters);
@@ -136,7 +134,7 @@ final class LabPlan {
                 return address;
             }
         }
-        throw new LabException("all guest addresses of this lab are taken");
+        throw new LabException("this lab has no free guest addresses");
     }
 
     /** The lowest number that no lab has. */
@@ -148,9 +146,9 @@ final class LabPlan {
             }
         }
         throw new LabException(
-                "there are "
+                "this machine has reached the limit of "
                         + (HIGHEST_NUMBER + 1)
-                        + " labs on this machine already; `belay lab list` shows them");
+                        + " labs; see `belay lab list`");
     }
 
     // Names of kernel objects. Interface names end at 15 characters, hence so short.

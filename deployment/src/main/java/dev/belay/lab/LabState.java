@@ -101,7 +101,7 @@ record LabState(
                                         + name
                                         + " has no node '"
                                         + wanted
-                                        + "'; it has "
+                                        + "'; its nodes are "
                                         + String.join(
                                                 ", ", nodes.stream().map(Node::name).toList())));
     }

@@ -37,9 +37,9 @@ final class LabStore {
         this.home = home.toAbsolutePath().normalize();
         if (this.home.toString().length() > LONGEST_HOME) {
             throw new LabException(
-                    "BELAY_LAB_HOME is too long a path ("
+                    "BELAY_LAB_HOME is too long ("
                             + this.home
-                            + "): sockets lie below it, so it ends at "
+                            + "): it holds Unix sockets, so the path is limited to "
                             + LONGEST_HOME
                             + " characters");
         }
@@ -154,12 +154,12 @@ final class LabStore {
     LabException gone(String lab) {
         var others = names();
         return new LabException(
-                "there is no lab '"
+                "no lab named '"
                         + lab
                         + "'"
                         + (others.isEmpty()
-                                ? "; `belay lab up` starts one"
-                                : "; there is: " + String.join(", ", others)));
+                                ? "; start one with `belay lab up`"
+                                : "; existing labs: " + String.join(", ", others)));
     }
 
     static void deleteTree(Path root) {

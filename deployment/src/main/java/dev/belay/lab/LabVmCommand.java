@@ -13,21 +13,21 @@ import picocli.CommandLine.Parameters;
         name = "vm",
         mixinStandardHelpOptions = true,
         description = {
-            "Creates a VM of the test guest and waits till it answers.",
-            "It echoes lines on port 7 of its address.",
-            "At level system also waits till it runs on two servers in lockstep."
+            "Create a test VM and wait until it responds.",
+            "The guest echoes lines on TCP port 7.",
+            "At level system, also waits until lockstep is established."
         })
 final class LabVmCommand implements Callable<Integer> {
     @Mixin private CommonOptions common = new CommonOptions();
 
-    @Parameters(paramLabel = "VM", description = "The name of the VM.")
+    @Parameters(paramLabel = "VM", description = "VM name.")
     private String vm = "";
 
     @Option(
             names = "--level",
             defaultValue = "restart",
             converter = Words.LevelWord.class,
-            description = "restart, component or system (default: ${DEFAULT-VALUE}).")
+            description = "Protection level: restart, component or system (default: ${DEFAULT-VALUE}).")
     private String level = "";
 
     @Option(
@@ -35,7 +35,7 @@ final class LabVmCommand implements Callable<Integer> {
             paramLabel = "MIB",
             defaultValue = "128",
             converter = Words.CountWord.class,
-            description = "Its memory in MiB (default: ${DEFAULT-VALUE}).")
+            description = "Memory in MiB (default: ${DEFAULT-VALUE}).")
     private int memory;
 
     @Option(
@@ -43,12 +43,10 @@ final class LabVmCommand implements Callable<Integer> {
             paramLabel = "KIND",
             converter = Words.DiskWord.class,
             description =
-                    "ephemeral, shared (a file of 64 MiB that all servers see), mirrored (a file"
-                            + " on each server that it runs on) or none (default: ephemeral;"
-                            + " mirrored at the levels component and system).")
+                    "ephemeral, shared (a 64 MiB file on shared storage), mirrored (replicated between servers) or none (default: ephemeral, or mirrored at levels component and system).")
     private TestVm.@Nullable Disk disk;
 
-    @Option(names = "--no-wait", description = "Do not wait till the guest answers.")
+    @Option(names = "--no-wait", description = "Do not wait for the guest to respond.")
     private boolean noWait;
 
     @Option(
@@ -56,7 +54,7 @@ final class LabVmCommand implements Callable<Integer> {
             paramLabel = "SECONDS",
             defaultValue = "60",
             converter = Words.CountWord.class,
-            description = "How long to wait for each of these (default: ${DEFAULT-VALUE}).")
+            description = "How long to wait for the guest, and then for lockstep (default: ${DEFAULT-VALUE}).")
     private int timeout;
 
     private boolean isForTwo() {
@@ -76,7 +74,7 @@ final class LabVmCommand implements Callable<Integer> {
     private TestVm.Disk fitting(TestVm.Disk kind) {
         if (isCopied() && kind != TestVm.Disk.MIRRORED && kind != TestVm.Disk.NONE) {
             throw new LabUsageException(
-                    "At level %s a disk is mirrored, or there is none; leave --disk away"
+                    "At level %s, --disk must be mirrored or none; omit it to use a mirrored disk"
                             .formatted(level.toLowerCase(Locale.ROOT)));
         }
         return kind;
@@ -97,6 +95,6 @@ final class LabVmCommand implements Callable<Integer> {
         }
         return common.print(
                 common.object().put("name", guest.name()).put("address", guest.address()),
-                guest.name() + (noWait ? " will answer at " : " answers at ") + guest.address());
+                guest.name() + (noWait ? " will respond at " : " responds at ") + guest.address());
     }
 }

@@ -19,8 +19,8 @@ final class LifeCommands {
             name = "up",
             mixinStandardHelpOptions = true,
             description = {
-                "Starts a lab and waits till every node is ready.",
-                "First removes what killed labs have left behind."
+                "Start a lab and wait until all nodes are ready.",
+                "Abandoned labs are cleaned up first."
             })
     static final class Up implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
@@ -28,38 +28,38 @@ final class LifeCommands {
         @Option(
                 names = "--servers",
                 defaultValue = "2",
-                description = "Nodes that run VMs, 1 to 10 (default: ${DEFAULT-VALUE}).")
+                description = "Number of servers, which run VMs: 1 to 10 (default: ${DEFAULT-VALUE}).")
         private int servers;
 
         @Option(
                 names = "--witnesses",
                 defaultValue = "1",
-                description = "Nodes that only vote, 0 to 5 (default: ${DEFAULT-VALUE}).")
+                description = "Number of witnesses, which only vote: 0 to 5 (default: ${DEFAULT-VALUE}).")
         private int witnesses;
 
         @Option(
                 names = "--fence",
-                paramLabel = "HOW",
+                paramLabel = "MODE",
                 defaultValue = "off",
                 converter = Words.FenceWord.class,
                 description = {
-                    "Give the servers fence agents: off (none), works (cuts the power and confirms),",
-                    "hangs, lies (confirms and does nothing), missing (no such program)",
+                    "Fence agent behavior: off (no agent), works (cuts power and confirms),",
+                    "hangs, lies (confirms without cutting power) or missing (not installed)",
                     "(default: ${DEFAULT-VALUE})."
                 })
         private Fence fence = Fence.OFF;
 
         @Option(
                 names = "--fake-clock",
-                description = "Give each node a wall clock of its own, for `belay lab clock`.")
+                description = "Give each node its own wall clock, for `belay lab clock`.")
         private boolean fakeClock;
 
         @Option(
                 names = "--encrypted",
-                description = "Let the nodes speak through Belay's encrypted tunnel.")
+                description = "Encrypt cluster traffic.")
         private boolean encrypted;
 
-        @Option(names = "--replace", description = "Take down a lab of that name first.")
+        @Option(names = "--replace", description = "Remove any existing lab with this name first.")
         private boolean replace;
 
         @Option(
@@ -74,9 +74,7 @@ final class LifeCommands {
         public Integer call() {
             if (servers + witnesses == 2) {
                 throw new LabUsageException(
-                        "two nodes are no cluster, as neither could go on without the other: it"
-                                + " takes three, `belay lab up --servers 2 --witnesses 1` say, or one"
-                                + " alone");
+                        "a two-node cluster loses quorum when either node fails; use a single node or at least three, for example `belay lab up --servers 2 --witnesses 1`");
             }
             var lab =
                     Lab.up(
@@ -114,7 +112,7 @@ final class LifeCommands {
             name = "status",
             mixinStandardHelpOptions = true,
             description = {
-                "Shows the nodes of a lab as they are now.",
+                "Show the state of a lab's nodes.",
                 "States: ready, not-ready, restarting, paused, stopped, off."
             })
     static final class StatusOf implements Callable<Integer> {
@@ -130,9 +128,9 @@ final class LifeCommands {
     @Command(
             name = "list",
             mixinStandardHelpOptions = true,
-            description = "Shows all labs of this machine.")
+            description = "List the labs on this machine.")
     static final class ListAll implements Callable<Integer> {
-        @Option(names = "--json", description = "Print the outcome as JSON.")
+        @Option(names = "--json", description = "Print the result as JSON.")
         private boolean json;
 
         @Spec private CommandSpec spec = CommandSpec.create();
@@ -150,7 +148,7 @@ final class LifeCommands {
             out.println(
                     json
                             ? LabStore.JSON.writeValueAsString(labs)
-                            : text.isEmpty() ? "no lab; `belay lab up` starts one" : text);
+                            : text.isEmpty() ? "no labs; start one with `belay lab up`" : text);
             out.flush();
             return 0;
         }
@@ -160,14 +158,14 @@ final class LifeCommands {
             name = "start",
             mixinStandardHelpOptions = true,
             description = {
-                "Starts a node that was killed or crashed, and waits till it is ready.",
-                "After `kill` it is a new boot, after `crash` the same one."
+                "Start a killed or crashed node and wait until it is ready.",
+                "After `kill`, the node boots again. After `crash`, only its JVM restarts."
             })
     static final class Start implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
         @Mixin private CommonOptions.Node node = new CommonOptions.Node();
 
-        @Option(names = "--no-wait", description = "Do not wait till it is ready.")
+        @Option(names = "--no-wait", description = "Do not wait for the node to be ready.")
         private boolean noWait;
 
         @Option(
@@ -183,20 +181,20 @@ final class LifeCommands {
             var lab = common.lab();
             if (!lab.start(node.name)) {
                 return common.done(
-                        node.name, "none", node.name + " runs already; nothing was changed");
+                        node.name, "none", node.name + " is already running; nothing was changed");
             }
             if (!noWait) {
                 lab.awaitReady(node.name, Duration.ofSeconds(timeout));
             }
             return common.done(
-                    node.name, "start", node.name + (noWait ? " is started" : " is ready"));
+                    node.name, "start", node.name + (noWait ? " is starting" : " is ready"));
         }
     }
 
     @Command(
             name = "logs",
             mixinStandardHelpOptions = true,
-            description = "Shows the last lines of a node's log.")
+            description = "Show the last lines of a node's log.")
     static final class Logs implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
         @Mixin private CommonOptions.Node node = new CommonOptions.Node();
@@ -205,7 +203,7 @@ final class LifeCommands {
                 names = "--lines",
                 defaultValue = "40",
                 converter = Words.CountWord.class,
-                description = "How many lines (default: ${DEFAULT-VALUE}).")
+                description = "Number of lines (default: ${DEFAULT-VALUE}).")
         private int lines;
 
         @Override
@@ -222,7 +220,7 @@ final class LifeCommands {
     @Command(
             name = "down",
             mixinStandardHelpOptions = true,
-            description = "Removes a lab: its processes, networks and files.")
+            description = "Remove a lab, including its processes, networks and files.")
     static final class Down implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
 
@@ -231,7 +229,7 @@ final class LifeCommands {
             common.lab().down();
             return common.print(
                     common.object().put("name", common.name).put("removed", true),
-                    "lab " + common.name + " is removed");
+                    "lab " + common.name + " removed");
         }
     }
 }

@@ -112,7 +112,7 @@ final class NodeFiles {
         var lib = expectedLib();
         if (!Files.isDirectory(lib)) {
             throw new LabException(
-                    "the jars of a node are not in " + lib + ": build them with `./mvnw package`");
+                    "Belay's jars were not found in " + lib + "; build them with `./mvnw package`");
         }
         return lib.toAbsolutePath().normalize();
     }
@@ -177,7 +177,7 @@ final class NodeFiles {
             Files.deleteIfExists(off());
         } catch (IOException e) {
             throw new LabException(
-                    "cannot prepare the folder of " + node.name() + ": " + e.getMessage(), e);
+                    "cannot prepare the directory for " + node.name() + ": " + e.getMessage(), e);
         }
     }
 
@@ -321,7 +321,7 @@ final class NodeFiles {
         for (int tries = 0; jvm().isEmpty(); tries++) {
             if (tries == LAUNCH_TRIES) {
                 throw new LabException(
-                        "the supervisor of " + node.name() + " did not start; its log: " + log());
+                        "the supervisor on " + node.name() + " did not start; see " + log());
             }
             Shell.pause(10);
         }

@@ -186,7 +186,7 @@ final class NodeProcesses {
             }
             if (System.nanoTime() > deadline) {
                 throw new LabException(
-                        "processes of " + namespace + " cannot be " + what + ": " + left);
+                        "processes in " + namespace + " cannot be " + what + ": " + left);
             }
             signal(signal, left);
             Shell.pause(5);

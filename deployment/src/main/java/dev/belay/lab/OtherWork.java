@@ -74,7 +74,7 @@ final class OtherWork {
                 : Optional.of(
                         String.format(
                                 Locale.ROOT,
-                                "Other programs keep %.1f of this machine's %d processors busy.",
+                                "Other processes are using %.1f of this machine's %d CPUs.",
                                 busy,
                                 processors));
     }

@@ -16,8 +16,8 @@ final class PartCommands {
             name = "fail",
             mixinStandardHelpOptions = true,
             description = {
-                "Lets one part of a node fail, while the rest of it goes on.",
-                "It stays broken until `belay lab repair`, also when the power is cut."
+                "Inject a disk or uplink failure on a node.",
+                "The fault persists until `belay lab repair`, even across power cuts."
             })
     static final class Fail implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
@@ -25,21 +25,18 @@ final class PartCommands {
 
         @Parameters(
                 index = "1",
-                paramLabel = "PART",
+                paramLabel = "COMPONENT",
                 converter = Words.PartWord.class,
                 description =
-                        "disk (that of the server's VMs, not the one with the journal) or uplink"
-                                + " (the cable to the clients' network).")
+                        "disk (VM storage; the cluster log is unaffected) or uplink (the link to the client network).")
         private Part part = Part.DISK;
 
         @Option(
                 names = "--how",
-                paramLabel = "HOW",
+                paramLabel = "MODE",
                 description = {
-                    "How a disk fails: error (the default; all that is read or written fails), hang"
-                            + " (who writes waits), full or read-only.",
-                    "How an uplink does: carrier (the default; it has none) or silent (nothing gets"
-                            + " through)."
+                    "Disk failure mode: error (default; all I/O fails), hang (writes block), full or read-only.",
+                    "Uplink failure mode: carrier (default; link down) or silent (all packets are dropped)."
                 })
         private Optional<String> how = Optional.empty();
 
@@ -50,14 +47,14 @@ final class PartCommands {
             return common.done(
                     node.name,
                     "fail",
-                    "the %s of %s is broken (%s)".formatted(part.word(), node.name, fault.how()));
+                    "the %s on %s is now broken (%s)".formatted(part.word(), node.name, fault.how()));
         }
     }
 
     @Command(
             name = "repair",
             mixinStandardHelpOptions = true,
-            description = "Mends a part of a node; without a part all of them, and every cut, too.")
+            description = "Repair a node's disk or uplink. By default, repair both and undo all cuts.")
     static final class Repair implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
         @Mixin private CommonOptions.Node node = new CommonOptions.Node();
@@ -65,7 +62,7 @@ final class PartCommands {
         @Parameters(
                 index = "1",
                 arity = "0..1",
-                paramLabel = "PART",
+                paramLabel = "COMPONENT",
                 converter = Words.PartWord.class,
                 description = "disk or uplink.")
         private Optional<Part> part = Optional.empty();
@@ -82,11 +79,11 @@ final class PartCommands {
                     node.name,
                     "repair",
                     part.isEmpty()
-                            ? "all of " + node.name + " is whole"
+                            ? "all components and links on " + node.name + " are repaired"
                             : mended.isEmpty()
-                                    ? "the %s of %s was not broken"
+                                    ? "the %s on %s was not broken"
                                             .formatted(part.get().word(), node.name)
-                                    : "the %s of %s is whole"
+                                    : "the %s on %s is repaired"
                                             .formatted(part.get().word(), node.name));
         }
     }

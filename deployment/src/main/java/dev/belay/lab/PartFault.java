@@ -67,7 +67,7 @@ public enum PartFault {
                         .findFirst()
                         .orElseThrow(() ->
                                 new LabUsageException(
-                                        "expected how the %s is to fail (%s), but got '%s'"
+                                        "the %s failure mode must be one of %s, not '%s'"
                                                 .formatted(
                                                         part.word,
                                                         all.stream()

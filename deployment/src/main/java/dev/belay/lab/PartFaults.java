@@ -30,7 +30,7 @@ final class PartFaults {
         broken.of(fault.part())
                 .ifPresent(before -> {
                     throw new LabException(
-                            "the %1$s of %2$s is broken already (%3$s): `belay lab repair %2$s %1$s` mends it"
+                            "the %1$s on %2$s is already broken (%3$s); run `belay lab repair %2$s %1$s` first"
                                     .formatted(fault.part().word(), node, before.how()));
                 });
         if (fault.part() == Part.DISK) {

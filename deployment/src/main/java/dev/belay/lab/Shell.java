@@ -73,7 +73,7 @@ final class Shell {
                 throw new LabException(
                         "`"
                                 + String.join(" ", words)
-                                + "` did not end within "
+                                + "` timed out after "
                                 + PATIENCE_SECONDS
                                 + " s");
             }
@@ -101,7 +101,7 @@ final class Shell {
             var process = builder.start();
             if (!process.waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS) || process.exitValue() != 0) {
                 throw new LabException(
-                        "`" + String.join(" ", command) + "` did not start; its output: " + log);
+                        "`" + String.join(" ", command) + "` did not start; see " + log);
             }
         } catch (IOException e) {
             throw new LabException("cannot run `setsid`: " + e.getMessage(), e);

@@ -66,7 +66,7 @@ public final class SteadyClient implements AutoCloseable {
             return new Echo(address);
         } catch (IOException e) {
             throw new LabException(
-                    "no connection to the guest at " + address + ": " + e.getMessage(), e);
+                    "cannot connect to the guest at " + address + ": " + e.getMessage(), e);
         }
     }
 
@@ -125,7 +125,7 @@ public final class SteadyClient implements AutoCloseable {
         try {
             conversation.close();
         } catch (IOException e) {
-            throw new LabException("the client's connection cannot be closed", e);
+            throw new LabException("cannot close the client connection", e);
         }
     }
 

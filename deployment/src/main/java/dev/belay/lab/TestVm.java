@@ -135,7 +135,7 @@ public record TestVm(
                 }
             }
         } catch (IOException e) {
-            throw new LabException("cannot make the disk of " + name + ": " + e.getMessage(), e);
+            throw new LabException("cannot create the disk for " + name + ": " + e.getMessage(), e);
         }
     }
 
@@ -149,11 +149,10 @@ public record TestVm(
         if (path == null || path.isBlank()) {
             throw new LabException(
                     variable
-                            + " is not set: it names a file of the test guest (`./belay lab` sets"
-                            + " it)");
+                            + " is not set; it must point to a test guest boot file (`./belay lab` sets it)");
         }
         if (!Files.isReadable(Path.of(path))) {
-            throw new LabException(variable + " names no readable file: " + path);
+            throw new LabException(variable + " does not point to a readable file: " + path);
         }
         return path;
     }

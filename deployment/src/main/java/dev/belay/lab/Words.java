@@ -25,7 +25,7 @@ final class Words {
         throw new TypeConversionException(
                 "'"
                         + word
-                        + "' is none of "
+                        + "' is not one of "
                         + Arrays.stream(all.getEnumConstants())
                                 .map(value -> value.name().toLowerCase(Locale.ROOT))
                                 .collect(Collectors.joining(", ")));
@@ -38,7 +38,7 @@ final class Words {
         var parts = TIME.matcher(word);
         if (!parts.matches()) {
             throw new TypeConversionException(
-                    "'" + word + "' is no time: it takes a number and ms, s, m or h, as in 90s");
+                    "'" + word + "' is not a valid duration: use a number followed by ms, s, m or h, such as 90s");
         }
         var number = Long.parseLong(parts.group(2));
         var size =
@@ -57,7 +57,7 @@ final class Words {
         public Integer convert(String word) {
             if (!word.matches("[0-9]{1,9}") || Integer.parseInt(word) == 0) {
                 throw new TypeConversionException(
-                        "expected a whole number, 1 or more, but got '" + word + "'");
+                        "must be a positive integer, not '" + word + "'");
             }
             return Integer.valueOf(word);
         }
@@ -70,7 +70,7 @@ final class Words {
             if (!List.of("restart", "component", "system")
                     .contains(word.toLowerCase(Locale.ROOT))) {
                 throw new TypeConversionException(
-                        "expected restart, component or system, but got '" + word + "'");
+                        "must be restart, component or system, not '" + word + "'");
             }
             return word;
         }

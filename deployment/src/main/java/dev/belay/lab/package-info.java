@@ -1,4 +1,4 @@
-/** A cluster of real nodes on one machine, one network namespace each. */
+/** A test cluster of real nodes on one machine, each in its own network namespace. */
 @NullMarked
 package dev.belay.lab;
 

@@ -36,7 +36,7 @@ case $behaviour:$action in
   lies:off) ;;
   lies:status) exit 2 ;;
   *)
-    echo "cannot do '$action'" >&2
+    echo "unsupported action '$action'" >&2
     exit 1
     ;;
 esac

@@ -37,8 +37,8 @@ while true; do
   wait "$jvm"
   code=$?
   # A voter that forgot what it acknowledged: an operator has to do something first.
-  [ "$code" != 4 ] || { say "the node's process $jvm ended with code 4; not starting it again"; exit; }
-  say "the node's process $jvm ended with code $code; starting it again"
+  [ "$code" != 4 ] || { say "node process $jvm exited with code 4; not restarting"; exit; }
+  say "node process $jvm exited with code $code; restarting"
   # A process that cannot even start must not spin.
   [ $((SECONDS - began)) -ge 1 ] || sleep 0.5
 done

@@ -58,6 +58,6 @@ final class NoUplinks implements Uplinks {
     }
 
     private static IllegalArgumentException noBridge(String bridge) {
-        return new IllegalArgumentException("Expected no bridge, but was asked for " + bridge);
+        return new IllegalArgumentException("A simulated server has no bridge named " + bridge);
     }
 }

@@ -127,7 +127,7 @@ public final class NodeProcess {
                             .poll(PATIENCE.toSeconds(), TimeUnit.SECONDS);
             if (value == null) {
                 throw new IllegalStateException(
-                        "Expected a node to tell %s, but it did not".formatted(reading));
+                        "Timed out waiting for the node to report %s".formatted(reading));
             }
             return value;
         } catch (IOException e) {

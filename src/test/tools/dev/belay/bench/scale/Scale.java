@@ -73,7 +73,7 @@ public final class Scale {
 
     private Costs measure() {
         int running = Math.min(MOST_RUNNING, plan.vms());
-        plan.say().accept("%d VMs: creating them".formatted(plan.vms()));
+        plan.say().accept("creating %d VMs".formatted(plan.vms()));
         var create =
                 time(
                                 () -> {
@@ -82,14 +82,14 @@ public final class Scale {
                                 })
                         .dividedBy(plan.vms());
         SimulatedCluster.sleep(SETTLING);
-        plan.say().accept("... at rest for %d s".formatted(plan.rest().toSeconds()));
+        plan.say().accept("... idling for %d s".formatted(plan.rest().toSeconds()));
         var shares = shares();
         double heap = cluster.node(SimulatedCluster.WITNESS).heap() / MIB;
         var list = time(() -> cluster.get(SimulatedCluster.SERVERS.getFirst(), "vms"));
         plan.say().accept("... restarting the witness");
         var restart = restart();
         SimulatedCluster.sleep(SETTLING);
-        plan.say().accept("... a server dies");
+        plan.say().accept("... killing a server");
         var loss = loss(SimulatedCluster.SERVERS.getLast());
         return new Costs(
                 plan.vms(),
@@ -123,7 +123,7 @@ public final class Scale {
         long began = System.nanoTime();
         cluster.kill(SimulatedCluster.WITNESS);
         cluster.start(SimulatedCluster.WITNESS);
-        SimulatedCluster.await("deciders", () -> cluster.decided().containsAll(running));
+        SimulatedCluster.await("coordinators", () -> cluster.decided().containsAll(running));
         var deciders = Duration.ofNanos(System.nanoTime() - began);
         cluster.awaitReady();
         return new Restart(Duration.ofNanos(System.nanoTime() - began), deciders);

@@ -91,7 +91,7 @@ public final class SimulatedCluster implements AutoCloseable {
     }
 
     public void awaitReady() {
-        addresses.keySet().forEach(name -> await(name + " is ready", () -> isReady(name)));
+        addresses.keySet().forEach(name -> await(name + " to be ready", () -> isReady(name)));
     }
 
     public boolean isReady(String node) {
@@ -105,7 +105,7 @@ public final class SimulatedCluster implements AutoCloseable {
     public NodeProcess node(String name) {
         var node = nodes.get(name);
         if (node == null) {
-            throw new IllegalArgumentException("Expected a node, but there is no " + name);
+            throw new IllegalArgumentException("Unknown node " + name);
         }
         return node;
     }
@@ -138,7 +138,7 @@ public final class SimulatedCluster implements AutoCloseable {
             var answer = send(request.build());
             if (answer.statusCode() / 100 != 2) {
                 throw new IllegalStateException(
-                        "Expected %s to be done, but: %s".formatted(answer.uri(), answer.body()));
+                        "Request to %s failed: %s".formatted(answer.uri(), answer.body()));
             }
             return JSON.readTree(answer.body());
         } catch (IOException e) {
@@ -168,7 +168,7 @@ public final class SimulatedCluster implements AutoCloseable {
         while (!condition.getAsBoolean()) {
             if (System.nanoTime() - end > 0) {
                 throw new IllegalStateException(
-                        "Waited for %s in vain: %s".formatted(PATIENCE, what));
+                        "Timed out after %s waiting for %s".formatted(PATIENCE, what));
             }
             pause();
         }

@@ -65,7 +65,7 @@ final class SimulatedHypervisor implements Replicas, ServerLook {
                         "simulated",
                         "simulated",
                         "simulated",
-                        Optional.of("it is simulated")));
+                        Optional.of("the hypervisor is simulated")));
     }
 
     @Override
@@ -86,7 +86,7 @@ final class SimulatedHypervisor implements Replicas, ServerLook {
     @Override
     public CompletionStage<Void> remove(DiskFile file) {
         return CompletableFuture.failedFuture(
-                new HypervisorException("This server keeps no such files.", false));
+                new HypervisorException("A simulated server has no disk files.", false));
     }
 
     @Override

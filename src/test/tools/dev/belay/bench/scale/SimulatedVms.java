@@ -41,7 +41,7 @@ public final class SimulatedVms {
         if (start) {
             int all = running().size();
             SimulatedCluster.await(
-                    "all VMs run, and not only " + all,
+                    "all VMs to start; initially running: " + all,
                     () ->
                             names(state -> !state.equals("Running") && !state.equals("Stopped"))
                                     .isEmpty());

@@ -1,4 +1,4 @@
-/** A cluster whose hypervisor is simulated, to see what grows with the number of VMs. */
+/** A cluster with a simulated hypervisor, for measuring how Belay scales with the VM count. */
 @NullMarked
 package dev.belay.bench.scale;
 
