@@ -9,7 +9,7 @@ home="${MAVEN_USER_HOME:-$HOME/.m2}/wrapper/apache-maven-$version"
 
 if [ ! -x "$home/bin/mvn" ]; then
   command -v mvn >/dev/null || {
-    echo "mvnw: no Maven on this machine to begin with; install it first (Debian/Ubuntu: apt-get install maven)" >&2
+    echo "mvnw: Maven was not found; install it first (Debian/Ubuntu: apt-get install maven)" >&2
     exit 1
   }
   echo "mvnw: fetching Maven $version …" >&2

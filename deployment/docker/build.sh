@@ -62,12 +62,12 @@ need_system() {
   [ ! -e "$system" ] || return 0
   "$here/../setup/packages.sh" debootstrap
   lock image
-  [ -e "$system" ] || quietly "fetching a small Debian for the image" "$belay_cache/image.log" make_system
+  [ -e "$system" ] || quietly "fetching a minimal Debian system for the image" "$belay_cache/image.log" make_system
 }
 
 staging
 need_system
 [ "$1" != --system ] || exit 0
-quietly "making the image $image" "$packages/image.log" make_image
+quietly "building the image $image" "$packages/image.log" make_image
 quietly "saving it as $file" "$packages/image.log" save
 echo "$packages/$file"

@@ -1,21 +1,20 @@
-# Two servers and a witness on one machine, to try Belay and to build on. For real servers, see docs/docker.md.
+# Two servers and a witness on one machine, for evaluation or as a template. For production, see docs/docker.md.
 #
 #   ./belay package --only image
 #   docker compose -f deployment/docker/compose.yaml up
 #
-# The servers' power is `docker kill` and `docker start`.
+# Use `docker kill` and `docker start` to power a server off and on.
 name: belay
 
 x-machine: &machine
   image: belay:${BELAY_VERSION:-latest}
-  pull_policy: never # no registry has it
-  # A killed server stays dead until somebody starts it.
+  pull_policy: never # the image is built locally
+  # A killed server stays down until you start it.
   restart: "no"
   cap_drop: [ALL]
-  # At least ten times as much of a busy machine as other containers get: Docker makes a weight of 1000 to 1400 of it, and
-  # others have 100.
+  # At least ten times the CPU share of other containers: Docker maps this to a weight of 1000 to 1400 (default: 100).
   cpu_shares: 26200
-  # What a stop waits for: the VMs leave first.
+  # Time to evacuate the VMs when the container is stopped.
   stop_grace_period: 4m
   tmpfs: [/run]
   logging:
@@ -24,14 +23,14 @@ x-machine: &machine
 x-server: &server
   <<: *machine
   cap_add:
-    - NET_ADMIN # the VMs' cards, the bridge, and the gate that shuts a VM off when its lease is over
-    - NET_RAW # asks whether an uplink leads anywhere, and keeps a connection's packets over a takeover
-    - SYS_NICE # load must not look like death: the node outweighs its VMs
-    - SYS_PTRACE # a checkpoint's messages do not wait: lockstep pauses its VM for up to 40 ms less
+    - NET_ADMIN # VM NICs, the bridge, and the packet filter that isolates a VM when its lease expires
+    - NET_RAW # probes uplinks, and preserves a connection's packets during a takeover
+    - SYS_NICE # prioritizes the node over its VMs, so that high load is not mistaken for a failure
+    - SYS_PTRACE # sends checkpoint messages without delay, which shortens lockstep pauses by up to 40 ms
   devices:
     - /dev/net/tun
   depends_on:
-    # Ends last: with it the servers have a majority for as long as they need one.
+    # The witness stops last, so that the servers keep quorum while they shut down.
     witness: {condition: service_started}
 
 x-environment: &environment
@@ -87,14 +86,14 @@ services:
       - witness:/var/lib/belay
       - shared:/etc/belay/shared
 
-  # Switches servers off when the others have lost them. Only this container has the engine's socket.
+  # Fencing device: powers off unreachable servers. Only this container has access to the Docker socket.
   power:
     image: belay:${BELAY_VERSION:-latest}
     pull_policy: never
     container_name: belay-power
     entrypoint: [/usr/lib/belay/docker/power]
     cap_drop: [ALL]
-    tmpfs: [/var/lib/belay] # else Docker makes a volume for it
+    tmpfs: [/var/lib/belay] # avoids an anonymous volume
     environment:
       BELAY_POWER: belay-alpha belay-bravo
       BELAY_TOKEN_FILE: /etc/belay/shared/token
@@ -104,13 +103,13 @@ services:
     volumes:
       - ${BELAY_DOCKER_SOCKET:-/var/run/docker.sock}:/var/run/docker.sock
       - shared:/etc/belay/shared:ro
-    # Comes last, as nobody needs it earlier: so `docker compose up -d` ends when the cluster is there.
+    # Starts last, so that `docker compose up -d` returns when the cluster is ready.
     depends_on:
       alpha: {condition: service_healthy}
       bravo: {condition: service_healthy}
       witness: {condition: service_healthy}
 
-  # Says for whom the cluster waits, then what to do next, and ends.
+  # Reports startup progress, prints the next steps and exits.
   guide:
     image: belay:${BELAY_VERSION:-latest}
     pull_policy: never
@@ -128,7 +127,7 @@ networks:
       config: [{subnet: 10.94.0.0/24}]
   clients:
     ipam:
-      # Containers have addresses below .64 here; the others are for VMs.
+      # Containers use addresses below .64. The rest are for VMs.
       config: [{subnet: 10.94.1.0/24, ip_range: 10.94.1.0/26}]
 
 volumes:

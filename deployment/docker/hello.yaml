@@ -1,4 +1,4 @@
-# A small VM to try Belay with: it answers pings, and each line that is sent to its port 7.
+# A small test VM. It replies to pings and to each line sent to port 7.
 name: hello
 memoryMiB: 128
 level: restart

@@ -14,7 +14,7 @@ cd "$root/docs"
 install -m 644 -- *.md *.png "$folder/"
 for linked in $(links_out); do
   if [ -e "$folder/${linked##*/}" ]; then
-    echo "manual.sh: the manual links to $linked, but has another ${linked##*/} already: rename one of them" >&2
+    echo "manual.sh: the manual links to $linked, but already contains a file named ${linked##*/}: rename one of them" >&2
     exit 1
   fi
   install -m 644 "$linked" "$folder/"

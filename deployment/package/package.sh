@@ -6,14 +6,14 @@ package_help() {
   cat <<'HELP'
 usage: ./belay package [--out DIR] [--only deb,archive,image]
 
-Makes of this checkout what installs without a network and compiles nothing:
+Build self-contained packages from this checkout. Installing them needs no network or compiler.
 
-  deb       belay_VERSION_amd64.deb, for Debian 12 and newer and its relatives
-  archive   belay-VERSION-linux-x86_64.tar.xz, for all others: runs wherever it is unpacked
-  image     a Docker image, if a Docker engine answers
+  deb       belay_VERSION_amd64.deb, for Debian 12 or newer and derivatives
+  archive   belay-VERSION-linux-x86_64.tar.xz, for other distributions; runs from any directory
+  image     a Docker image, if Docker is running
 
-  --out DIR     where to put them; without it, target/packages. DIR/stage holds the files that all three are made of
-  --only LIST   some of them
+  --out DIR     Output directory. Default: target/packages. The files for all formats are staged in DIR/stage
+  --only LIST   Build only these formats (comma-separated)
 HELP
 }
 
@@ -33,19 +33,19 @@ package_options() { # <words of the user…>
         if [ "$1" = --out ]; then packages=$2; else package_forms=$2; fi
         shift 2
         ;;
-      *) package_misused "There is no option '$1'" ;;
+      *) package_misused "Unknown option '$1'" ;;
     esac
   done
   for form in ${package_forms//,/ }; do
     case $form in
       deb | archive | image) ;;
-      *) package_misused "There is no form '$form'" ;;
+      *) package_misused "Unknown format '$form'" ;;
     esac
   done
 }
 
 package_misused() { # <what is wrong>
-  printf "belay: %s.\n       './belay package --help' tells more.\n" "$1" >&2
+  printf "belay: %s.\n       See: ./belay package --help\n" "$1" >&2
   exit 2
 }
 
@@ -68,7 +68,7 @@ make_java() {
   rm -rf "$packages/.jdk"
   "$home/java/bin/java" -version || {
     # Debian 13's, fetched for an older system, needs a newer libc than that has.
-    echo "The Java in $JAVA_HOME does not run here by itself. Install another JDK 25, and name it in JAVA_HOME."
+    echo "The runtime built from $JAVA_HOME does not run on this system. Install another JDK 25 and set JAVA_HOME."
     return 1
   }
 }
@@ -167,20 +167,20 @@ train() {
 }
 
 make_stage() {
-  [ ! -e "$stage" ] || [ -e "$home" ] || die "there is a $stage already that is not Belay's: name another folder with --out"
+  [ ! -e "$stage" ] || [ -e "$home" ] || die "$stage already exists and was not created by Belay: choose another directory with --out"
   rm -rf "$stage"
   mkdir -p "$home"
   copy_parts
   quietly "adding wg" "$log" add_wg
-  quietly "making a small Java runtime" "$log" make_java
+  quietly "building a minimal Java runtime" "$log" make_java
   quietly "compiling the lab's clock" "$log" make_clock
   quietly "writing man page and completion" "$log" add_system_files
   echo "$deb_version" >"$home/version"
   sed -n 's/.* int NEWEST = \([0-9]*\);/\1/p' "$root/actors/src/main/java/dev/belay/cluster/ClusterVersion.java" >"$home/speaks"
-  [ -s "$home/speaks" ] || die "ClusterVersion.java does not tell the newest version"
+  [ -s "$home/speaks" ] || die "cannot find NEWEST in ClusterVersion.java"
   chmod -R u+rwX,go+rX,go-w "$stage"
   settle_times
-  quietly "training Java on these files" "$log" train
+  quietly "building the Java AOT caches" "$log" train
   settle_times
 }
 
@@ -252,11 +252,11 @@ make_packages() {
   home=$stage/usr/lib/belay
   make_stage
   if wanted deb; then
-    quietly "making $deb" "$log" make_deb
+    quietly "building $deb" "$log" make_deb
     echo "$packages/$deb"
   fi
   if wanted archive; then
-    quietly "making $archive" "$log" make_archive
+    quietly "building $archive" "$log" make_archive
     echo "$packages/$archive"
   fi
   if wanted image; then make_image; fi
@@ -268,6 +268,6 @@ make_image() {
   if docker info >/dev/null 2>&1; then
     "$build" "$packages"
   else
-    say "no Docker image, as no Docker engine answers"
+    say "skipping the Docker image because Docker is not reachable"
   fi
 }

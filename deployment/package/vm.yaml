@@ -1,4 +1,4 @@
-# The test guest, to see that a server runs VMs: belay vm create -f /opt/belay/guest/vm.yaml --wait
+# Test guest. To check that a server can run VMs: belay vm create -f /opt/belay/guest/vm.yaml --wait
 name: first
 memoryMiB: 128
 kernel: /opt/belay/guest/vmlinux

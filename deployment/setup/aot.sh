@@ -80,7 +80,7 @@ for _ in $(seq 600); do
   sleep 0.1
 done
 if [ -z "$ready" ]; then
-  echo "aot.sh: the training node did not come up; nodes will start more slowly. Its last lines:" >&2
+  echo "aot.sh: the training node did not come up; nodes will start more slowly. End of the log:" >&2
   tail -5 "$work/training.log" >&2
   exit 0
 fi
@@ -95,6 +95,6 @@ wait "$node" || true
 if [ -s "$work/belay.aot" ]; then
   mv "$work/belay.aot" "$cache"
 else
-  echo "aot.sh: no cache came of the training; nodes will start more slowly. Its last lines:" >&2
+  echo "aot.sh: training produced no cache; nodes will start more slowly. End of the log:" >&2
   tail -5 "$work/training.log" >&2
 fi

@@ -61,19 +61,19 @@ bind() {
 
 make_private() {
   local home=$belay_staging/usr/lib/jvm/java-$needed-openjdk-amd64
-  quietly "fetching a JDK $needed (420 MB)" "$belay_cache/jdk.log" unpack
+  quietly "fetching JDK $needed (420 MB)" "$belay_cache/jdk.log" unpack
   settle "$home"
   bind "$home"
   publish "$home" "$private"
   "$private/bin/java" -version 2>/dev/null || {
     rm -rf "$private"
-    die "please install a JDK $needed or newer and set JAVA_HOME (Debian's does not run on this system)"
+    die "please install JDK $needed or newer and set JAVA_HOME (Debian's JDK does not run on this system)"
   }
 }
 
 main() {
   find_one && return
-  command -v apt-get >/dev/null || die "please install a JDK $needed or newer and set JAVA_HOME"
+  command -v apt-get >/dev/null || die "please install JDK $needed or newer and set JAVA_HOME"
   lock debian
   if ! find_one; then
     staging

@@ -42,7 +42,7 @@ quietly() { # <what, for people> <log file> <command> [argument…]
   fi
   [ $status -eq 0 ] && return
   tail -n 30 "$log" >&2
-  die "$what failed after $((SECONDS - began)) s; the whole log: $log"
+  die "$what failed after $((SECONDS - began)) s; full log: $log"
 }
 
 # One set-up of a kind at a time on this machine; the second waits, then finds the work done.
@@ -50,7 +50,7 @@ quietly() { # <what, for people> <log file> <command> [argument…]
 lock() { # <name>
   exec {belay_lock}>"$belay_cache/$1.lock"
   flock -n "$belay_lock" && return
-  say "another set-up of $1 is at work; waiting for it"
+  say "waiting for another $1 setup to finish"
   flock "$belay_lock"
 }
 
@@ -118,12 +118,12 @@ private_apt() { # <apt-get words…>
 # Learns what the mirror has now. Call it with the lock "debian" held.
 debian_update() {
   local mirror keys suite
-  command -v apt-get >/dev/null || die "there is no apt on this machine to fetch Debian packages with"
-  [ "$(uname -m)" = x86_64 ] || die "only x86_64 is supported so far, this is $(uname -m)"
+  command -v apt-get >/dev/null || die "cannot fetch Debian packages: apt-get was not found"
+  [ "$(uname -m)" = x86_64 ] || die "only x86_64 is supported, but this machine is $(uname -m)"
   mirror=$(debian_mirror) || true
-  [ -n "$mirror" ] || die "no Debian mirror in this machine's apt sources; set BELAY_DEBIAN_MIRROR to one"
+  [ -n "$mirror" ] || die "no Debian mirror in this machine's apt sources; set BELAY_DEBIAN_MIRROR to a mirror URL"
   keys=$(debian_keyring) || true
-  [ -n "$keys" ] || die "no keys for Debian $debian_release on this machine; install a newer debian-archive-keyring"
+  [ -n "$keys" ] || die "no signing keys for Debian $debian_release on this machine; install a newer debian-archive-keyring"
   mkdir -p "$debian_apt"/state/lists/partial "$debian_apt"/cache/archives/partial
   : >"$debian_apt/status"
   for suite in $debian_suites; do

@@ -21,7 +21,7 @@ trap 'rm -rf "$work"' EXIT
 (cd "$work" && npm pack --prefer-offline --loglevel=error ${BELAY_NPM:+"--registry=$BELAY_NPM"} "$package" >/dev/null) ||
   fail "npm could not fetch it. Check the network and 'npm config get registry'"
 tarball=$(echo "$work"/*.tgz)
-[ "$(sha512sum <"$tarball")" = "$checksum  -" ] || fail "the download does not have the SHA-512 that pom.xml names"
+[ "$(sha512sum <"$tarball")" = "$checksum  -" ] || fail "the download does not match the SHA-512 checksum in pom.xml"
 
 rm -rf "$directory"
 mkdir -p "$directory"

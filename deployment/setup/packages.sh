@@ -54,7 +54,7 @@ main() {
   packages=${packages% }
   [ -n "$packages" ] || return 0
   command -v apt-get >/dev/null ||
-    die "please install, by their names on this system: $packages"
+    die "please install your distribution's equivalents of these Debian packages: $packages"
   [ "$(id -u)" = 0 ] ||
     die "please run: sudo apt-get install --no-install-recommends $packages"
   lock packages

@@ -21,7 +21,7 @@ final class Access {
             paramLabel = "<file>",
             scope = ScopeType.INHERIT,
             description =
-                    "Holds the token that a node on another machine asks for. Default: $BELAY_TOKEN, the token itself, else $BELAY_TOKEN_FILE, else your login, else "
+                    "File containing the API token for a remote node. Default: $BELAY_TOKEN (the token itself), then $BELAY_TOKEN_FILE, then your login, then "
                             + TOKEN)
     private Optional<Path> tokenFile = Optional.empty();
 
@@ -30,7 +30,7 @@ final class Access {
             paramLabel = "<file>",
             scope = ScopeType.INHERIT,
             description =
-                    "The certificates (PEM) to trust at an https address. Default: $BELAY_CA_FILE, else those that this machine trusts")
+                    "CA certificates (PEM) to trust for HTTPS. Default: $BELAY_CA_FILE, then the system trust store")
     private Optional<Path> caFile = Optional.empty();
 
     Access(Environment environment) {
@@ -83,9 +83,9 @@ final class Access {
             return new String(Files.readAllBytes(file), StandardCharsets.ISO_8859_1);
         } catch (IOException e) {
             throw new CliException(
-                    "Expected a token in %s, but it cannot be read (%s)."
+                    "Cannot read the token file %s (%s)."
                             .formatted(file, e.getClass().getSimpleName()),
-                    "Name a file that you may read with --token-file.");
+                    "Specify a readable file with --token-file.");
         }
     }
 
@@ -96,9 +96,9 @@ final class Access {
         var word = text.strip();
         if (!word.matches("[!-~]+")) {
             throw new CliException(
-                    "Expected a token in %s, but it holds %s."
-                            .formatted(where, word.isEmpty() ? "nothing" : "something else"),
-                    "Copy it from the file that belay.http.token-file names on the node.");
+                    "The token in %s is %s."
+                            .formatted(where, word.isEmpty() ? "empty" : "malformed"),
+                    "Copy the token from the node's token file (belay.http.token-file).");
         }
         return word;
     }

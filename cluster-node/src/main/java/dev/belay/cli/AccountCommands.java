@@ -25,8 +25,8 @@ final class AccountCommands {
                 required = true,
                 paramLabel = "viewer|operator|admin",
                 description = {
-                    "viewer looks, operator also runs VMs and empties servers,",
-                    "admin also removes disks and nodes, and lets others in"
+                    "viewer: read-only. operator: can also manage VMs and evacuate servers.",
+                    "admin: can also remove disks and nodes, and manage access"
                 })
         private String role = "";
 
@@ -35,7 +35,7 @@ final class AccountCommands {
                 paramLabel = "<names>",
                 split = ",",
                 description =
-                        "For these VMs only: names with commas between them, * for any letters. Quote it: 'web*'")
+                        "Restrict access to these VMs (comma-separated). Quote wildcards: 'web*'")
         private List<String> vms = List.of();
 
         ObjectNode of(String name) {
@@ -49,8 +49,8 @@ final class AccountCommands {
     @Command(
             name = "user",
             description = {
-                "Let people in, each with a role.",
-                "From the first one on, whoever is not root on the server has to log in."
+                "Manage user accounts and their roles.",
+                "Once an account exists, everyone except root on the server must log in."
             },
             mixinStandardHelpOptions = true)
     static final class UserCommand {
@@ -62,12 +62,12 @@ final class AccountCommands {
 
         @Command(
                 description = {
-                    "Let a person in: prints the command with which they choose a password.",
-                    "Its word works once, and for a day. Until then, a repeat gives another one."
+                    "Invite a user, and print the command they run to set a password.",
+                    "The invitation code is single-use and valid for 24 hours. Until it is used, you can run this command again for a new code."
                 },
                 mixinStandardHelpOptions = true)
         int add(
-                @Parameters(paramLabel = "<name>", description = "How they will be called")
+                @Parameters(paramLabel = "<name>", description = "User name")
                         String name,
                 @Mixin Rights rights) {
             return target.run(session -> {
@@ -80,12 +80,12 @@ final class AccountCommands {
         private static void invite(Session session, String name, JsonNode user) {
             session.out()
                     .println(
-                            "%s logs in with this, once, within a day:  belay login %s %s"
+                            "%s can use this invitation once, within 24 hours:  belay login %s %s"
                                     .formatted(name, address(user), user.path("word").asText()));
             session.out().flush();
             session.err()
                     .println(
-                            "Or in the console, with 'This is my first time' and the same invitation: %s/"
+                            "Or choose 'Use an invitation code' in the web console: %s/"
                                     .formatted(user.path("api").asText()));
             session.err().flush();
         }
@@ -96,7 +96,7 @@ final class AccountCommands {
             return "https".equals(api.getScheme()) ? api.getRawAuthority() : api.toString();
         }
 
-        @Command(description = "List them, with their logins", mixinStandardHelpOptions = true)
+        @Command(description = "List users and their login sessions.", mixinStandardHelpOptions = true)
         int list() {
             return target.run(session -> {
                 var answer = session.client().get("/users");
@@ -122,7 +122,7 @@ final class AccountCommands {
             if (!api.isEmpty()) {
                 session.out()
                         .println(
-                                "They log in at %s. The fingerprint of its certificate is %s"
+                                "Users log in at %s. The fingerprint of the certificate is %s"
                                         .formatted(
                                                 URI.create(api).getRawAuthority(),
                                                 here.path("certificate").asText()));
@@ -130,16 +130,16 @@ final class AccountCommands {
         }
 
         @Command(
-                description = "Take somebody's account away. Their logins end at once",
+                description = "Remove a user and end their sessions immediately.",
                 mixinStandardHelpOptions = true)
-        int remove(@Parameters(paramLabel = "<name>", description = "Who") String name) {
+        int remove(@Parameters(paramLabel = "<name>", description = "User name") String name) {
             return AccountCommands.remove(target, "/users/", name);
         }
     }
 
     @Command(
             name = "token",
-            description = "Let programs in, each with a role and for a while",
+            description = "Manage API tokens, each with a role and an expiration time.",
             mixinStandardHelpOptions = true)
     static final class TokenCommand {
         @Mixin private final Target target;
@@ -154,19 +154,19 @@ final class AccountCommands {
 
         @Command(
                 description = {
-                    "Make a token, and print it: it is shown only now.",
-                    "A program sends it as 'Authorization: Bearer <token>', and belay takes it from --token-file."
+                    "Create an API token. The token is shown only once.",
+                    "Send it as 'Authorization: Bearer <token>', or pass it to belay with --token-file."
                 },
                 mixinStandardHelpOptions = true)
         int create(
-                @Parameters(paramLabel = "<name>", description = "Which program it is for")
+                @Parameters(paramLabel = "<name>", description = "Token name, such as the program that will use it")
                         String name,
                 @Mixin Rights rights,
                 @Option(
                                 names = "--for",
                                 required = true,
                                 paramLabel = "<time>",
-                                description = "How long it works, like 12h or 30d; at most 366d")
+                                description = "Lifetime, such as 12h or 30d (maximum: 366d)")
                         String time) {
             var length = ArmCommands.duration(spec, time);
             return target.run(session -> {
@@ -178,7 +178,7 @@ final class AccountCommands {
         }
 
         @Command(
-                description = "List them, without the words themselves",
+                description = "List API tokens, without their secrets.",
                 mixinStandardHelpOptions = true)
         int list() {
             return target.run(session -> {
@@ -198,9 +198,9 @@ final class AccountCommands {
         }
 
         @Command(
-                description = "Take a token back: it is worth nothing at once",
+                description = "Revoke an API token immediately.",
                 mixinStandardHelpOptions = true)
-        int remove(@Parameters(paramLabel = "<name>", description = "Which one") String name) {
+        int remove(@Parameters(paramLabel = "<name>", description = "Token name") String name) {
             return AccountCommands.remove(target, "/tokens/", name);
         }
     }
@@ -212,7 +212,7 @@ final class AccountCommands {
                             .change(
                                     "DELETE",
                                     path + URLEncoder.encode(name, StandardCharsets.UTF_8));
-            session.print(answer, () -> session.out().println(name + " is removed."));
+            session.print(answer, () -> session.out().println(name + " was removed."));
         });
     }
 }

@@ -8,7 +8,7 @@ import picocli.CommandLine.Mixin;
 /** {@code belay alert}. */
 @Command(
         name = "alert",
-        description = "Try out how Belay tells people that something needs them",
+        description = "Test alert delivery.",
         mixinStandardHelpOptions = true)
 final class AlertCommand {
     @Mixin private final Target target;
@@ -18,14 +18,14 @@ final class AlertCommand {
     }
 
     @Command(
-            description = "Send a test from the node that is asked, and say what became of it",
+            description = "Send a test alert from the queried node and report the result.",
             mixinStandardHelpOptions = true)
     int test() {
         return target.run(session -> {
             var answer = session.client().change("POST", "/alerts/test");
             if (answer.body().isEmpty()) {
                 throw new CliException(
-                        "This node alerts nobody.",
+                        "No alert channel is configured on this node.",
                         "Set belay.alerts.mail, command or webhook in its belay.conf, and restart it.");
             }
             session.print(
@@ -45,7 +45,7 @@ final class AlertCommand {
                     .anyMatch(way -> !way.path("fault").asText().isEmpty())) {
                 throw new CliException(
                         "An alert channel failed.",
-                        "Fix it on all nodes: any of them may have to send an alert. If a webhook refuses the content, set belay.alerts.webhook-format.");
+                        "Fix it on all nodes, because any of them may send alerts. If a webhook rejects the payload, set belay.alerts.webhook-format.");
             }
         });
     }

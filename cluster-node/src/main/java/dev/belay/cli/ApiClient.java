@@ -198,7 +198,7 @@ final class ApiClient implements AutoCloseable {
         }
         get(path);
         throw new CliException(
-                "No node opens a WebSocket.", "Does a proxy stand between that lets none through?");
+                "Cannot open a WebSocket connection to any node.", "Check whether a proxy is blocking WebSockets.");
     }
 
     /** An endless answer; the caller closes it. */
@@ -237,11 +237,11 @@ final class ApiClient implements AutoCloseable {
             }
             if (System.nanoTime() > last || nodes.stream().noneMatch(StartingNode::mayBeAt)) {
                 throw new CliException(
-                        "No node answers. Tried: " + String.join(", ", tried),
-                        "Start a node, or name one that runs with --api <url>, the variable BELAY_API or --lab <name>.");
+                        "No node is reachable. Tried: " + String.join(", ", tried),
+                        "Start a node, or select a running one with --api <url>, $BELAY_API or --lab <name>.");
             }
             if (!told) {
-                System.err.println("Waiting for the node here: it is starting.");
+                System.err.println("Waiting for the local node to start.");
             }
             Thread.sleep(STARTING);
         }
@@ -283,9 +283,9 @@ final class ApiClient implements AutoCloseable {
                                 || e instanceof SSLHandshakeException);
                 if (sent && !method.equals("GET")) {
                     throw new CliException(
-                            "Node %s got the request, but the answer never came (%s). It may or may not have been carried out."
+                            "The request was sent to %s, but no response arrived (%s). It may or may not have taken effect."
                                     .formatted(node, reason(e)),
-                            "Look before you repeat it: belay vm list");
+                            "Check before you retry: belay vm list");
                 }
                 tried.add("%s (%s)".formatted(node, reason(e)));
             }
@@ -306,7 +306,7 @@ final class ApiClient implements AutoCloseable {
             throw e.getCause() instanceof IOException cause ? cause : new IOException(e.getCause());
         } catch (TimeoutException e) {
             answer.cancel(true);
-            throw new HttpTimeoutException("no answer within " + ANSWER.toSeconds() + " s");
+            throw new HttpTimeoutException("no response within " + ANSWER.toSeconds() + " s");
         }
     }
 
@@ -345,9 +345,9 @@ final class ApiClient implements AutoCloseable {
             return new Answer(status, text, MAPPER.readTree(text), current);
         } catch (JsonProcessingException e) {
             throw new CliException(
-                    "Expected JSON from a Belay node, but got something else (status %d)."
+                    "The response is not JSON (HTTP status %d)."
                             .formatted(status),
-                    "Check the address: does another program listen there?");
+                    "Check the address. Another program may be listening on that port.");
         }
     }
 
@@ -358,7 +358,7 @@ final class ApiClient implements AutoCloseable {
         var detail = answer.body().path("detail").asText();
         throw new CliException(
                 detail.isEmpty()
-                        ? "The node answered with status " + answer.status() + "."
+                        ? "The node returned HTTP status " + answer.status() + "."
                         : detail,
                 answer.body().path("hint").asText(),
                 answer.body());
@@ -367,14 +367,14 @@ final class ApiClient implements AutoCloseable {
     private static String reason(IOException e) {
         var message = e.getMessage() == null ? e.getClass().getSimpleName() : e.getMessage();
         return switch (e) {
-            case HttpConnectTimeoutException _ -> "it let nobody connect in time";
+            case HttpConnectTimeoutException _ -> "connection timed out";
             case ConnectException _ -> "connection refused";
             case SSLHandshakeException _ when message.contains("PKIX path building") ->
-                    "nobody who is trusted here vouches for its certificate; name that, or its CA's, with --ca-file";
-            case SSLHandshakeException _ -> "its certificate was refused: " + message;
+                    "certificate is not trusted; pass the certificate or its CA with --ca-file";
+            case SSLHandshakeException _ -> "certificate rejected: " + message;
             // An HTTPS port does this, too, to a client that speaks HTTP.
             case IOException _ when message.contains("received no bytes") ->
-                    "it closed the connection; with a certificate it answers at https:// only";
+                    "connection closed; if the node has a certificate, use https://";
             case IOException _ -> message;
         };
     }

@@ -25,7 +25,7 @@ final class ArmCommands {
     @Command(
             name = "disarm",
             description =
-                    "Stop automatic moves for a while: no server is fenced, no VM starts on another server. Arms itself again",
+                    "Suspend automatic failover. Until the time expires, no server is fenced and no VM is restarted on another server.",
             mixinStandardHelpOptions = true)
     static final class Disarm implements Callable<Integer> {
         @Mixin private final Target target;
@@ -38,14 +38,14 @@ final class ArmCommands {
                 names = "--for",
                 required = true,
                 paramLabel = "<time>",
-                description = "How long, like 90s, 30m or 2h; at most 24h")
+                description = "Duration, such as 90s, 30m or 2h (maximum: 24h)")
         private String time = "";
 
         @Option(
                 names = "--reason",
                 required = true,
                 paramLabel = "<text>",
-                description = "Why, for your colleagues")
+                description = "Reason, shown to other users")
         private String reason = "";
 
         Disarm(Environment environment) {
@@ -69,7 +69,7 @@ final class ArmCommands {
 
     @Command(
             name = "arm",
-            description = "Move VMs automatically again, before the time of a disarming is over",
+            description = "Resume automatic failover before the disarm period expires.",
             mixinStandardHelpOptions = true)
     static final class Arm implements Callable<Integer> {
         @Mixin private final Target target;
@@ -93,7 +93,7 @@ final class ArmCommands {
         } catch (ConfigException e) {
             throw new ParameterException(
                     spec.commandLine(),
-                    "Expected --for to be a time like 90s, 30m or 2h, but got '%s'"
+                    "--for must be a duration such as 90s, 30m or 2h, not '%s'"
                             .formatted(time));
         }
     }
@@ -109,14 +109,14 @@ final class ArmCommands {
                         session.out()
                                 .println(
                                         notice(answer.body())
-                                                .orElse("Armed: Belay moves VMs by itself.")));
+                                                .orElse("Armed: automatic failover is enabled.")));
     }
 
     /** What everybody should see while the cluster is disarmed. */
     static Optional<String> notice(JsonNode disarm) {
         return disarm.path("disarmed").asBoolean()
                 ? Optional.of(
-                        "DISARMED until %s by %s: %s. That is over in %d s. No VM is moved by itself; end it with: belay arm"
+                        "DISARMED until %s by %s: %s. Automatic failover resumes in %d s. To resume it now: belay arm"
                                 .formatted(
                                         disarm.path("until").asText(),
                                         disarm.path("by").asText(),

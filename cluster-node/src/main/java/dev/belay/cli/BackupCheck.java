@@ -24,14 +24,14 @@ record BackupCheck(PrintWriter err) {
         var path = folder.toAbsolutePath().normalize();
         if (Files.isDirectory(path) && !Files.isReadable(path)) {
             throw new CliException(
-                    "You have no permission to read %s.".formatted(path),
-                    "Backups belong to root: use sudo.");
+                    "You do not have permission to read %s.".formatted(path),
+                    "Backups are owned by root. Use sudo.");
         }
         if (!Files.isDirectory(path)) {
             throw new CliException(
                     "There is no backup in %s: it is not a directory on this machine."
                             .formatted(path),
-                    "Mount the backup storage, and name a directory that belay vm backup created.");
+                    "Mount the backup storage and specify a directory created by belay vm backup.");
         }
         return new BackupDirectory(path);
     }
@@ -46,7 +46,7 @@ record BackupCheck(PrintWriter err) {
         } catch (IOException e) {
             throw new CliException(
                     "Cannot list %s.".formatted(target),
-                    "Check that it is mounted, and that you may read it.");
+                    "Check that it is mounted and readable.");
         }
     }
 
@@ -130,7 +130,7 @@ record BackupCheck(PrintWriter err) {
         if (backups.isEmpty()) {
             throw new CliException(
                     "There is no backup in %s.".formatted(named.path()),
-                    "Check that the backup storage is mounted, and that you may read it (sudo).");
+                    "Check that the backup storage is mounted and readable. You may need sudo.");
         }
         var results = EnumSet.noneOf(Verification.Integrity.class);
         var json = ApiClient.MAPPER.createArrayNode();
@@ -157,7 +157,7 @@ record BackupCheck(PrintWriter err) {
                                                             + found.problems().stream()
                                                                     .findFirst()
                                                                     .orElse(
-                                                                            "all files are there, but it has no checksums (made by Belay 0.2.0, or backup.json was removed)");
+                                                                            "all files are present, but there are no checksums (created by Belay 0.2.0, or backup.json was removed)");
                                             case DAMAGED ->
                                                     "damaged: "
                                                             + String.join("; ", found.problems());

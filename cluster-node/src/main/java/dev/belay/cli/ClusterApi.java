@@ -27,7 +27,7 @@ public final class ClusterApi implements AutoCloseable {
                 paramLabel = "<url>",
                 split = ",",
                 description =
-                        "The APIs of your cluster's nodes, with commas between them: while one fails, another is asked")
+                        "API URLs of the cluster's nodes (comma-separated). If one fails, the next is used")
         private List<URI> nodes = List.of();
 
         @Mixin

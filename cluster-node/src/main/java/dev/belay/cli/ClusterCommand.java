@@ -20,7 +20,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "cluster",
         description =
-                "Let the nodes speak encrypted to each other, and compare or renew their keys",
+                "Manage cluster traffic encryption and node keys.",
         mixinStandardHelpOptions = true)
 final class ClusterCommand {
     private static final Duration PAUSE = Duration.ofMillis(250);
@@ -34,23 +34,23 @@ final class ClusterCommand {
 
     @Command(
             description = {
-                "Let all that nodes say to each other go through an encrypted tunnel, node by node, while VMs run.",
-                "When all do, strangers reach only the API, and the port for 'belay join'."
+                "Encrypt all cluster traffic. Nodes switch over one by one while VMs keep running.",
+                "Afterward, only the API and the 'belay join' port are reachable from outside the cluster."
             },
             mixinStandardHelpOptions = true)
     int encrypt(
-            @Option(names = "--off", description = "Speak readably again") boolean off,
+            @Option(names = "--off", description = "Turn encryption off") boolean off,
             @Option(
                             names = "--lost-key",
                             paramLabel = "<node>",
                             description =
-                                    "With --off: this node is off, and has lost its data folder")
+                                    "With --off: a node that is down and has lost its data directory")
                     Optional<String> lostKey) {
         return target.run(session -> {
             if (lostKey.isPresent() && !off) {
                 throw new CliException(
-                        "A node that lost its key hears nobody who speaks encrypted.",
-                        "Say --off, too. Encrypt again when the node is back");
+                        "A node that has lost its key cannot read encrypted traffic.",
+                        "Add --off, then turn encryption on again once the node is back.");
             }
             var start = System.nanoTime();
             session.client()
@@ -72,11 +72,11 @@ final class ClusterCommand {
     @Command(
             name = "new-key",
             description = {
-                "Let a node take another key, as somebody may have read the old one. VMs run on.",
+                "Rotate a node's key, for example after a leak. VMs keep running.",
                 "All nodes must be up."
             },
             mixinStandardHelpOptions = true)
-    int newKey(@Parameters(paramLabel = "<node>", description = "Its name") String node) {
+    int newKey(@Parameters(paramLabel = "<node>", description = "Node name") String node) {
         return target.run(session -> {
             var start = System.nanoTime();
             var before = key(session.client().get("/cluster/encryption"), node);
@@ -86,7 +86,7 @@ final class ClusterCommand {
                             "/servers/"
                                     + URLEncoder.encode(node, StandardCharsets.UTF_8)
                                     + "/new-key");
-            session.err().println("The others get to know it first, which takes some seconds …");
+            session.err().println("Distributing the new key to the other nodes. This takes a few seconds …");
             session.err().flush();
             while (true) {
                 var answer = session.client().get("/cluster/encryption");
@@ -96,15 +96,15 @@ final class ClusterCommand {
                             () ->
                                     session.out()
                                             .printf(
-                                                    "%s has another key. %d s.%n",
+                                                    "%s has a new key (%d s).%n",
                                                     node, elapsed(start).toSeconds()));
                     return;
                 }
                 if (elapsed(start).compareTo(PATIENCE) >= 0) {
                     throw new CliException(
-                            "After %d s %s still has its old key."
+                            "Timed out after %d s: %s is still using its old key."
                                     .formatted(PATIENCE.toSeconds(), node),
-                            "It goes on trying. Its log says what is in the way: journalctl -u belay-node");
+                            "The node keeps retrying. Check its log: journalctl -u belay-node");
                 }
                 Thread.sleep(PAUSE);
             }
@@ -174,32 +174,31 @@ final class ClusterCommand {
     private static String state(JsonNode state) {
         var speaking = names(state, node -> node.path("encrypted").asBoolean());
         return speaking.isEmpty()
-                ? "No node speaks encrypted to all others now"
-                : "%s %s encrypted"
-                        .formatted(join(speaking), speaking.size() == 1 ? "speaks" : "speak");
+                ? "No node is encrypting all of its cluster traffic"
+                : "Encryption is active on %s"
+                        .formatted(join(speaking));
     }
 
     private static String outcome(JsonNode state, boolean off, Duration took) {
         var all = names(state, _ -> true);
         var away = names(state, node -> !answers(node));
         var seconds = String.format(Locale.ROOT, "%.0f s", took.toMillis() / 1000.0);
-        var speak = all.size() == 1 ? "speaks" : "speak";
         if (off ? isOff(state) : isOn(state)) {
             return off
-                    ? "%s %s readably again. %s.".formatted(join(all), speak, seconds)
-                    : "%s %s encrypted. Strangers reach only the API, and the port for belay join. %s."
-                            .formatted(join(all), speak, seconds);
+                    ? "Cluster traffic is no longer encrypted on %s (%s).".formatted(join(all), seconds)
+                    : "Cluster traffic is encrypted on %s (%s). Only the API and the belay join port are reachable from outside the cluster."
+                            .formatted(join(all), seconds);
         }
         if (!away.isEmpty()) {
             return off
-                    ? "%s %s off, so the others speak encrypted until it is back."
+                    ? "%s %s down. Traffic stays encrypted until all nodes are back."
                             .formatted(join(away), away.size() == 1 ? "is" : "are")
-                    : "%s %s off, so the ports stay open until it is back. Encryption is whole only then; repeat this command to see it."
+                    : "%s %s down. Until all nodes are back, encryption is incomplete and the ports stay open. Run this command again to check."
                             .formatted(join(away), away.size() == 1 ? "is" : "are");
         }
         throw new CliException(
-                "After %s, not all nodes are that far: %s.".formatted(seconds, state(state)),
-                "They go on by themselves. What is in the way stands in the others' logs: journalctl -u belay-node. See also: belay doctor");
+                "Not all nodes have switched after %s. %s.".formatted(seconds, state(state)),
+                "The nodes keep retrying. On the remaining nodes, check journalctl -u belay-node and run belay doctor.");
     }
 
     private static List<String> names(JsonNode state, Predicate<JsonNode> which) {
@@ -224,7 +223,7 @@ final class ClusterCommand {
 
     @Command(
             description =
-                    "Show each node's public key. Compare them on two nodes if somebody could have changed them on their way",
+                    "Show each node's public key. Compare the output on two nodes to detect tampering in transit.",
             mixinStandardHelpOptions = true)
     int keys() {
         return target.run(session -> {

@@ -24,9 +24,9 @@ final class ConsoleText {
         var known = session.client().find("/vms/" + vm).map(ApiClient.Answer::body);
         var commandLine = known.map(body -> body.path("commandLine").asText()).orElse("");
         return commandLine.contains("console=ttyS0")
-                ? "The guest of VM '%1$s' has written nothing yet. To see whether it runs: belay vm show %1$s"
+                ? "VM '%1$s' has no serial console output yet. To check whether it is running: belay vm show %1$s"
                         .formatted(vm)
-                : "No server has a word of the guest of VM '%s'. One writes to its serial console if it is told to: a Linux by console=ttyS0 on its kernel's command line."
+                : "No server has serial console output for VM '%s'. Enable the serial console in the guest. On Linux, add console=ttyS0 to the kernel command line."
                         .formatted(vm);
     }
 }

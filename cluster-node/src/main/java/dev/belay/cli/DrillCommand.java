@@ -18,11 +18,11 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "drill",
         description = {
-            "Cut a server off from all other nodes for a minute, and see whether its VMs go on as was forecast.",
-            "VMs that boot after a failure boot now, too. It is refused if one would stay down.",
-            "The server comes back by itself, also if you stop this command.",
-            "The exit code is 1 when something went otherwise than forecast.",
-            "Without a server: show how the last drills went, and when Belay begins the next by itself."
+            "Test failover: isolate a server for a minute and check that its VMs fail over as predicted.",
+            "VMs that would reboot in a real failure also reboot in a drill. The drill is refused if any VM would stay down.",
+            "The server rejoins automatically, even if you interrupt this command.",
+            "Exits with code 1 if the result differs from the prediction.",
+            "Without <server>, shows the latest results and the drill schedule."
         },
         mixinStandardHelpOptions = true)
 final class DrillCommand implements Callable<Integer> {
@@ -37,28 +37,28 @@ final class DrillCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private CommandSpec spec;
 
-    @Parameters(arity = "0..1", paramLabel = "<server>", description = "The server's name")
+    @Parameters(arity = "0..1", paramLabel = "<server>", description = "Server name")
     private String server = "";
 
     @Option(
             names = "--every",
             paramLabel = "month|never",
             description = {
-                "month: Belay cuts off each server once a month by itself, on a day of its own, if no VM would stay down.",
-                "never: no longer"
+                "month: drill each server once a month, each on a different day, unless a VM would stay down.",
+                "never: remove the schedule"
             })
     private String every = "";
 
     @Option(
             names = "--at",
             paramLabel = "<time>",
-            description = "With --every month: the time of day here, like 03:00")
+            description = "With --every month: local time of day, such as 03:00")
     private String at = "";
 
     @Option(
             names = "--switch-off",
             description =
-                    "Its fence agent may switch it off for real. You have to switch it on again")
+                    "Allow the fence agent to power off the server. You must power it on again yourself")
     private boolean switchOff;
 
     DrillCommand(Environment environment) {
@@ -76,14 +76,14 @@ final class DrillCommand implements Callable<Integer> {
     private int plan() {
         var fault =
                 !server.isEmpty()
-                        ? "--every is for all servers: leave out '%s'".formatted(server)
+                        ? "--every applies to all servers. Remove '%s'".formatted(server)
                         : every.equals("month") && at.isEmpty()
-                                ? "Expected a time of day, too: --every month --at 03:00"
+                                ? "--every month requires a time of day, such as --at 03:00"
                                 : every.equals("never") && !at.isEmpty()
-                                        ? "Expected no --at with --every never"
+                                        ? "--at cannot be used with --every never"
                                         : every.equals("month") || every.equals("never")
                                                 ? ""
-                                                : "Expected --every month or --every never, but got '%s'"
+                                                : "--every must be month or never, not '%s'"
                                                         .formatted(every);
         if (!fault.isEmpty()) {
             throw new ParameterException(spec.commandLine(), fault);
@@ -114,7 +114,7 @@ final class DrillCommand implements Callable<Integer> {
             session.print(over, () -> tell(session.out(), over.body()));
             if (!over.body().path("asForecast").asBoolean()) {
                 throw new CliException(
-                        result, "See what was decided, step by step: belay vm failovers <name>");
+                        result, "For the failover timeline: belay vm failovers <name>");
             }
             if (!session.json()) {
                 session.out().println(result);
@@ -144,8 +144,8 @@ final class DrillCommand implements Callable<Integer> {
             }
             if (elapsed.compareTo(PATIENCE) > 0 || (!knows && !session.client().askAnother())) {
                 throw new CliException(
-                        "The node that began the drill does not know of it any more.",
-                        "The server comes back by itself. What became of a VM: belay vm failovers <name>");
+                        "The node that started the drill is no longer tracking it.",
+                        "The server will rejoin automatically. To see what happened to a VM: belay vm failovers <name>");
             }
         }
         return answer;
@@ -160,15 +160,15 @@ final class DrillCommand implements Callable<Integer> {
         for (var trial : drill.path("vms")) {
             rows.addObject()
                     .put("vm", trial.path("vm").asText())
-                    .put("forecast", inWords(trial.path("forecast")))
+                    .put("predicted", inWords(trial.path("forecast")))
                     .put("measured", inWords(trial.path("measured")));
         }
         if (!rows.isEmpty()) {
-            Table.print(out, rows, "vm", "forecast", "measured");
+            Table.print(out, rows, "vm", "predicted", "measured");
         }
     }
 
     private static String inWords(JsonNode fate) {
-        return fate.isNull() ? "not wanted any more" : OverviewCommands.WhatIfCommand.outcome(fate);
+        return fate.isNull() ? "stopped or deleted" : OverviewCommands.WhatIfCommand.outcome(fate);
     }
 }

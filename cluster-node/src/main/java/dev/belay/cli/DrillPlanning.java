@@ -35,8 +35,8 @@ final class DrillPlanning {
     private static void print(PrintWriter out, JsonNode plan) {
         out.println(
                 plan.path("at").isNull()
-                        ? "Belay begins no drills by itself."
-                        : "Each server has a drill once a month at %s (%s), on a day of its own."
+                        ? "No drills are scheduled."
+                        : "Drills run once a month at %s (%s), on a different day for each server."
                                 .formatted(plan.path("at").asText(), plan.path("zone").asText()));
         var rows = ApiClient.MAPPER.createArrayNode();
         for (var drill : plan.path("last")) {
@@ -52,7 +52,7 @@ final class DrillPlanning {
 
     private static String result(JsonNode drill) {
         return switch (drill.path("course").asText()) {
-            case "UNKNOWN" -> "it goes on, or nobody saw its end";
+            case "UNKNOWN" -> "in progress, or result unknown";
             case "REFUSED" -> "refused. " + drill.path("result").asText();
             default -> drill.path("result").asText();
         };

@@ -45,9 +45,9 @@ record EmptyingProgress(
             var maintenance = answer.body().path("maintenance");
             if (maintenance.isNull() && begun) {
                 throw new CliException(
-                        "The maintenance of server '%s' was ended by somebody else."
+                        "Someone else took server '%s' out of maintenance mode."
                                 .formatted(name),
-                        "See who did what: belay events");
+                        "To see who: belay events");
             }
             begun |= !maintenance.isNull();
             var elapsed = Duration.ofNanos(System.nanoTime() - start);
@@ -62,7 +62,7 @@ record EmptyingProgress(
                     moving = System.nanoTime();
                 } else if (System.nanoTime() - moving
                         >= (away.isEmpty() ? SETTLING : COMING_BACK).toNanos()) {
-                    throw held("Server '%s' is not empty".formatted(name), told);
+                    throw held("Server '%s' could not be fully evacuated".formatted(name), told);
                 }
                 if (!away.isEmpty() && awaited.add(away)) {
                     tell(
@@ -73,7 +73,7 @@ record EmptyingProgress(
             }
             if (elapsed.compareTo(patience) >= 0) {
                 throw held(
-                        "Server '%s' is not empty after %d s".formatted(name, patience.toSeconds()),
+                        "Server '%s' is still not evacuated after %d s".formatted(name, patience.toSeconds()),
                         told);
             }
             Thread.sleep(PAUSE);
@@ -165,7 +165,7 @@ record EmptyingProgress(
         });
         before.keySet().stream()
                 .filter(vm -> !now.containsKey(vm))
-                .forEach(vm -> tell(elapsed, vm + ": has left"));
+                .forEach(vm -> tell(elapsed, vm + ": evacuated"));
         return now;
     }
 
@@ -180,11 +180,11 @@ record EmptyingProgress(
                         .formatted(
                                 what,
                                 left.isEmpty()
-                                        ? "the node that was asked shows nothing of it yet"
+                                        ? "the queried node does not show the evacuation yet"
                                         : left.entrySet().stream()
                                                 .map(vm -> vm.getKey() + ": " + vm.getValue())
                                                 .collect(Collectors.joining("; "))),
-                "It stays in maintenance: it gets no VMs, and those that can leave do. Look again with the same command; end it with: belay server activate "
+                "The server stays in maintenance mode: it receives no VMs, and evacuation continues where possible. Run this command again to check. To leave maintenance mode: belay server activate "
                         + name);
     }
 }

@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
 /** {@code belay events}: the journal, from any place on. */
 @Command(
         name = "events",
-        description = "Show what happened in the cluster, and follow what happens",
+        description = "Show or follow cluster events.",
         mixinStandardHelpOptions = true)
 final class EventsCommand implements Callable<Integer> {
     private static final String ASKED = "Asked";
@@ -35,26 +35,26 @@ final class EventsCommand implements Callable<Integer> {
             names = "--from",
             paramLabel = "<offset>",
             defaultValue = "1",
-            description = "Begin with this one; default: ${DEFAULT-VALUE}")
+            description = "Start at this offset. Default: ${DEFAULT-VALUE}")
     private long from;
 
     @Option(
             names = "--follow",
             description =
-                    "Go on with new ones until interrupted; with --json one event in each line")
+                    "Stream new events until interrupted. With --json, prints one event per line")
     private boolean follow;
 
     @Option(
             names = "--by",
             paramLabel = "<user>",
             description =
-                    "Only what this user or token asked for; root: whoever was root on a server")
+                    "Show only requests by this user or token ('root' for root on any server)")
     private Optional<String> by = Optional.empty();
 
     @Parameters(
             arity = "0..1",
             paramLabel = "<name>",
-            description = "Only what happened to this VM or server")
+            description = "Show only events for this VM or server")
     private @Nullable String name;
 
     EventsCommand(Environment environment) {
@@ -107,7 +107,7 @@ final class EventsCommand implements Callable<Integer> {
             } catch (IOException e) {
                 session.err()
                         .println(
-                                "belay: the stream broke off (%s); going on from %d"
+                                "belay: event stream interrupted (%s); resuming from offset %d"
                                         .formatted(e.getMessage(), next));
                 session.err().flush();
             }

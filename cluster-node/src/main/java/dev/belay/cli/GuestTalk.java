@@ -35,7 +35,7 @@ final class GuestTalk implements WebSocket.Listener {
         try {
             return talk.over.get();
         } catch (ExecutionException e) {
-            throw new AssertionError("It only ever ends with a text", e);
+            throw new AssertionError("The future never completes exceptionally", e);
         } finally {
             socket.abort();
         }
@@ -72,12 +72,12 @@ final class GuestTalk implements WebSocket.Listener {
 
     @Override
     public @Nullable CompletionStage<?> onClose(WebSocket socket, int status, String reason) {
-        over.complete("The guest's server ended the connection.");
+        over.complete("The VM's server closed the connection.");
         return null;
     }
 
     @Override
     public void onError(WebSocket socket, Throwable failure) {
-        over.complete("The connection broke: " + failure.getMessage());
+        over.complete("Connection lost: " + failure.getMessage());
     }
 }

@@ -15,10 +15,10 @@ import picocli.CommandLine.Parameters;
 /** {@code belay image …}. */
 @Command(
         name = "image",
-        description = "Give all servers the same images and media, for VMs to begin with",
+        description = "Manage disk images and ISOs, which are replicated to all servers.",
         mixinStandardHelpOptions = true)
 final class ImageCommand {
-    private static final String NAME = "The image's name";
+    private static final String NAME = "Image name";
 
     @Mixin private final Target target;
 
@@ -28,20 +28,20 @@ final class ImageCommand {
 
     @Command(
             description = {
-                "Make an image of a file, for all servers",
-                "qcow2, raw, VMDK, VHDX, VHD, VDI and others become qcow2; media for CD drives stay as they are. Then write 'image: <name>' into a VM's file. Ctrl-C breaks it off, and nothing of it is left."
+                "Import a disk image or ISO and replicate it to all servers.",
+                "Disk images (qcow2, raw, VMDK, VHDX, VHD, VDI and others) are converted to qcow2. ISOs are stored unchanged. To use an image, set 'image: <name>' in a VM specification. Ctrl-C cancels the import and leaves nothing behind."
             },
             mixinStandardHelpOptions = true)
     int add(
             @Parameters(
                             paramLabel = "<file>",
-                            description = "The file, on the server whose node is asked")
+                            description = "Path of the file on the queried server")
                     String file,
             @Option(
                             names = "--as",
                             paramLabel = "<name>",
                             description =
-                                    "What VMs' files call it. Default: the file's name without its ending")
+                                    "Image name. Default: the file name without its extension")
                     Optional<String> name) {
         var path = Path.of(file).toAbsolutePath().normalize();
         var called = name.orElseGet(() -> proposal(path));
@@ -61,7 +61,7 @@ final class ImageCommand {
                     var step = ApiClient.MAPPER.readTree(line);
                     if (step.has("error")) {
                         throw new CliException(
-                                "There is no new image: " + step.path("error").asText(), "");
+                                "Import failed: " + step.path("error").asText(), "");
                     }
                     if (step.path("done").asBoolean()) {
                         if (step.has("warning")) {
@@ -79,8 +79,8 @@ final class ImageCommand {
                 }
             }
             throw new CliException(
-                    "The server that made the image is gone.",
-                    "See whether the cluster has it: belay image list. If not, repeat this.");
+                    "Lost the connection to the server that was importing the image.",
+                    "Check belay image list, and retry if the image is missing.");
         });
     }
 
@@ -89,7 +89,7 @@ final class ImageCommand {
                 .println(
                         session.json()
                                 ? text
-                                : "%s is an image of the cluster now. Server %s has it, and the others get it from there: belay image list"
+                                : "%s was imported on server %s and will be replicated to the other servers. To check progress: belay image list"
                                         .formatted(
                                                 done.path("name").asText(),
                                                 done.path("server").asText()));
@@ -104,7 +104,7 @@ final class ImageCommand {
     }
 
     @Command(
-            description = "List them, with the servers that have them and the VMs that name them",
+            description = "List images, the servers that store them and the VMs that use them.",
             mixinStandardHelpOptions = true)
     int list() {
         return target.run(session -> {
@@ -114,7 +114,7 @@ final class ImageCommand {
                     () -> {
                         if (answer.body().isEmpty()) {
                             session.out()
-                                    .println("There are none. To add one: belay image add <file>");
+                                    .println("There are no images. To add one: belay image add <file>");
                             return;
                         }
                         Table.print(
@@ -144,7 +144,7 @@ final class ImageCommand {
     }
 
     @Command(
-            description = "Remove one from all servers. Refused while a VM names it",
+            description = "Remove an image from all servers. Fails if a VM uses it.",
             mixinStandardHelpOptions = true)
     int remove(@Parameters(paramLabel = "<name>", description = NAME) String name) {
         return target.run(session -> {
@@ -155,14 +155,14 @@ final class ImageCommand {
                             session.out()
                                     .println(
                                             name
-                                                    + ": removed. The servers delete their files in a minute."));
+                                                    + ": removed. The servers will delete their copies in a minute."));
         });
     }
 
     private static String path(String name) {
         if (name.isBlank()) {
             throw new CliException(
-                    "Expected an image's name, but got nothing.", "See: belay image list");
+                    "An image name is required.", "See: belay image list");
         }
         return "/images/" + VmCommand.encoded(name);
     }

@@ -32,8 +32,8 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "login",
         description = {
-            "Log in to a cluster, for 30 days on this machine. Your other commands then ask that node.",
-            "The first time, an admin gives you a word for it (belay user add), and you choose a password."
+            "Log in to a cluster from this machine for 30 days. Later commands use the same node.",
+            "For your first login, get an invitation code from an admin (belay user add). You then choose a password."
         },
         mixinStandardHelpOptions = true)
 final class LoginCommand implements Callable<Integer> {
@@ -47,27 +47,27 @@ final class LoginCommand implements Callable<Integer> {
 
     @Mixin private final Access access;
 
-    @Parameters(index = "0", paramLabel = "<address>", description = "A node, like alpha:7350")
+    @Parameters(index = "0", paramLabel = "<address>", description = "Node address, such as alpha:7350")
     private String address = "";
 
     @Parameters(
             index = "1",
             arity = "0..1",
-            paramLabel = "<word>",
-            description = "The first time: the word that you were given")
+            paramLabel = "<code>",
+            description = "Invitation code (first login only)")
     private @Nullable String word;
 
     @Option(
             names = "--user",
             paramLabel = "<name>",
-            description = "The name of your account; otherwise you are asked for it")
+            description = "User name. Prompted for if omitted")
     private Optional<String> user = Optional.empty();
 
     @Option(
             names = "--fingerprint",
-            paramLabel = "<letters>",
+            paramLabel = "<fingerprint>",
             description =
-                    "Of the certificate that the node has made itself; 'belay user list' there tells it")
+                    "Fingerprint of the node's self-signed certificate, as shown by 'belay user list' on that node")
     private Optional<String> fingerprint = Optional.empty();
 
     LoginCommand(Environment environment) {
@@ -100,7 +100,7 @@ final class LoginCommand implements Callable<Integer> {
         }
         throw new ParameterException(
                 spec.commandLine(),
-                "Expected a node's address like alpha:7350, but got '%s'".formatted(address));
+                "Invalid node address '%s'. Example: alpha:7350".formatted(address));
     }
 
     private ApiClient client(URI node, Optional<Fingerprint> certificate) {
@@ -138,13 +138,13 @@ final class LoginCommand implements Callable<Integer> {
             spec.commandLine()
                     .getErr()
                     .println(
-                            "WARNING: this is another certificate than at your last login. Either the machine was replaced, or somebody stands between.");
+                            "WARNING: The certificate has changed since your last login. Either the machine was replaced or someone is intercepting the connection.");
         }
         if (shown.isPresent() && !isRight(shown.get(), lines)) {
             throw new CliException(
-                    "%s shows a certificate that nobody vouches for. Nothing was sent."
+                    "%s presented an untrusted certificate. Nothing was sent."
                             .formatted(node),
-                    "On that server, 'belay user list' tells the right fingerprint. Give it with --fingerprint, or the certificate of its CA with --ca-file.");
+                    "Run 'belay user list' on that server and pass the fingerprint with --fingerprint, or pass the CA certificate with --ca-file.");
         }
         return shown;
     }
@@ -154,13 +154,13 @@ final class LoginCommand implements Callable<Integer> {
             return Trust.unknown(node, access.trust());
         } catch (SSLException _) {
             throw new CliException(
-                    "%s does not speak HTTPS, so others on the network could read your password."
+                    "%s does not use HTTPS, so others on the network could read your password."
                             .formatted(node),
-                    "If you accept that: belay login http://" + node.getRawAuthority());
+                    "To log in anyway: belay login http://" + node.getRawAuthority());
         } catch (IOException e) {
             throw new CliException(
-                    "%s does not answer (%s).".formatted(node, e.getMessage()),
-                    "Is the address right, and is it a node's? 'belay user list' on that server tells where people log in.");
+                    "%s is not responding (%s).".formatted(node, e.getMessage()),
+                    "Check the address. 'belay user list' on that server shows its login address.");
         }
     }
 
@@ -168,7 +168,7 @@ final class LoginCommand implements Callable<Integer> {
         return terminal().isPresent()
                 && line(
                                 lines,
-                                "The fingerprint of its certificate is %s. On that server, 'belay user list' tells the right one. Is it the same? (yes/no) "
+                                "The certificate fingerprint is %s. Does it match the output of 'belay user list' on that server? (yes/no) "
                                         .formatted(shown))
                         .equalsIgnoreCase("yes");
     }
@@ -189,8 +189,8 @@ final class LoginCommand implements Callable<Integer> {
             // Nodes of 0.2.0 refuse the fingerprint after the dot.
             body.put("invitation", word.replaceFirst("\\..*", ""));
             var chosen = password(lines, "New password: ");
-            if (terminal().isPresent() && !chosen.equals(password(lines, "The same again: "))) {
-                throw new CliException("The two differ. Nothing was changed.", "Try again.");
+            if (terminal().isPresent() && !chosen.equals(password(lines, "Confirm password: "))) {
+                throw new CliException("The passwords do not match. Nothing was changed.", "Try again.");
             }
             body.put("password", chosen);
         }
@@ -201,7 +201,7 @@ final class LoginCommand implements Callable<Integer> {
             spec.commandLine()
                     .getOut()
                     .println(
-                            "You are %s, on this machine%s."
+                            "Logged in as %s, on this machine%s."
                                     .formatted(who(entry.body()), length(entry.body())));
         }
     }
@@ -263,15 +263,15 @@ final class LoginCommand implements Callable<Integer> {
 
     private static CliException nothing() {
         return new CliException(
-                "Expected a name or a password, but got nothing.",
-                "Type it, or let a program write it to this command, each in a line of its own.");
+                "No user name or password was entered.",
+                "Enter them at the prompt, or pass them on stdin, one per line.");
     }
 
     private static String machine() {
         try {
             return InetAddress.getLocalHost().getHostName();
         } catch (UnknownHostException e) {
-            return "a machine without a name";
+            return "unknown host";
         }
     }
 }

@@ -69,8 +69,8 @@ final class Logins {
                     : ApiClient.MAPPER.createObjectNode();
         } catch (IOException e) {
             throw new CliException(
-                    "Expected your logins in %s, but it cannot be read.".formatted(file.get()),
-                    "Remove it, and log in again.");
+                    "Cannot read your saved logins from %s.".formatted(file.get()),
+                    "Delete the file and log in again.");
         }
     }
 
@@ -92,8 +92,8 @@ final class Logins {
         var kept =
                 file.orElseThrow(() ->
                         new CliException(
-                                "You have no home folder in which the login could be kept.",
-                                "Set the variable HOME."));
+                                "Cannot save the login because you have no home directory.",
+                                "Set the HOME environment variable."));
         try {
             Files.createDirectories(kept.getParent());
             var draft =
@@ -107,8 +107,8 @@ final class Logins {
             Files.move(draft, kept, StandardCopyOption.ATOMIC_MOVE);
         } catch (IOException e) {
             throw new CliException(
-                    "Expected to keep your login in %s, but cannot: %s".formatted(kept, e),
-                    "Make that folder writable for you.");
+                    "Cannot save your login to %s: %s".formatted(kept, e),
+                    "Make sure that you can write to the directory.");
         }
     }
 }

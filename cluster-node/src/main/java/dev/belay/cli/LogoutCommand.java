@@ -9,7 +9,7 @@ import picocli.CommandLine.Mixin;
 @Command(
         name = "logout",
         description =
-                "End your login: its word is worth nothing any more, and this machine forgets it",
+                "Log out: revoke your session and remove it from this machine.",
         mixinStandardHelpOptions = true)
 final class LogoutCommand implements Callable<Integer> {
     @Mixin private final Target target;

@@ -20,8 +20,8 @@ final class OverviewCommands {
     @Command(
             name = "status",
             description = {
-                "Say whether everything is all right and, if not, what to do.",
-                "The exit code is 1 when somebody has to do something."
+                "Show cluster health, any problems and how to fix them.",
+                "Exits with code 1 if action is required."
             },
             mixinStandardHelpOptions = true)
     static final class StatusCommand implements Callable<Integer> {
@@ -73,14 +73,14 @@ final class OverviewCommands {
     @Command(
             name = "what-if",
             description = {
-                "Say what would happen if a node died now, and do nothing.",
-                "It is what Belay would decide, and the times are the longest that it took so far."
+                "Predict what would happen if a node failed now. Changes nothing.",
+                "The prediction shows what Belay would decide. Times are the longest measured so far."
             },
             mixinStandardHelpOptions = true)
     static final class WhatIfCommand implements Callable<Integer> {
         @Mixin private final Target target;
 
-        @Parameters(paramLabel = "<node>", description = "The server's or witness's name")
+        @Parameters(paramLabel = "<node>", description = "Server or witness name")
         private String node = "";
 
         WhatIfCommand(Environment environment) {
@@ -117,7 +117,7 @@ final class OverviewCommands {
                                         outcome(fate),
                                         fate.path("copyOn").isNull()
                                                 ? ""
-                                                : "; its next copy comes to "
+                                                : "; then replicates to "
                                                         + fate.path("copyOn").asText()));
             }
         }
@@ -126,10 +126,10 @@ final class OverviewCommands {
         static String outcome(JsonNode fate) {
             var on = fate.path("server").asText();
             return switch (fate.path("outcome").asText()) {
-                case "BOOTS" -> "boots on " + on + after(fate);
-                case "TAKEN_OVER" -> "goes on on " + on + after(fate);
-                case "RUNS_ON" -> "runs on on " + on + ", and loses its copy";
-                case "STANDS_STILL" -> "stands still";
+                case "BOOTS" -> "restarts on " + on + after(fate);
+                case "TAKEN_OVER" -> "fails over to " + on + after(fate);
+                case "RUNS_ON" -> "keeps running on " + on + ", but loses redundancy";
+                case "STANDS_STILL" -> "is paused";
                 default ->
                         "stays down"
                                 + (fate.has("explanation")

@@ -24,8 +24,8 @@ record Progress(Session session, String name, Duration patience) {
                             .find(VmCommand.path(name))
                             .orElseThrow(() ->
                                     new CliException(
-                                            "VM '%s' is not there any more.".formatted(name),
-                                            "Somebody deleted it; see: belay events"));
+                                            "VM '%s' no longer exists.".formatted(name),
+                                            "To see who deleted it: belay events"));
             var now = answer.body().path("state").asText();
             var explanation =
                     (answer.current() ? "" : "(not current) ")
@@ -46,19 +46,19 @@ record Progress(Session session, String name, Duration patience) {
                                                 elapsed.toMillis() / 1000.0,
                                                 name,
                                                 now,
-                                                isNews ? ". " + explanation : ", still"));
+                                                isNews ? ". " + explanation : ", still waiting"));
                 session.err().flush();
             }
             if (elapsed.compareTo(patience) >= 0) {
                 throw new CliException(
-                        "Expected VM '%s' to be %s within %d s, but it is %s: %s"
+                        "VM '%s' did not reach state %s within %d s. Its state is %s: %s"
                                 .formatted(
                                         name,
                                         wished(states),
                                         patience.toSeconds(),
                                         now,
                                         explanation),
-                        "It is still wished for. Look again with: belay vm show " + name);
+                        "The request remains in effect. To check progress: belay vm show " + name);
             }
             Thread.sleep(PAUSE);
         }

@@ -10,7 +10,7 @@ final class Seconds implements ITypeConverter<Integer> {
         // Nine digits: any number of seconds that somebody may mean.
         if (!word.matches("[0-9]{1,9}") || Integer.parseInt(word) == 0) {
             throw new TypeConversionException(
-                    "expected a number of seconds, 1 or more, but got '%s'".formatted(word));
+                    "must be a number of seconds, 1 or more, not '%s'".formatted(word));
         }
         return Integer.parseInt(word);
     }

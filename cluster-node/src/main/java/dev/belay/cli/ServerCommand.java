@@ -19,7 +19,7 @@ import picocli.CommandLine.Parameters;
 /** {@code belay server …}. */
 @Command(
         name = "server",
-        description = "Show the cluster's servers and witnesses, and tell what you know of them",
+        description = "Manage the cluster's servers and witnesses.",
         mixinStandardHelpOptions = true)
 final class ServerCommand {
     @Mixin private final Target target;
@@ -28,7 +28,7 @@ final class ServerCommand {
         target = new Target(environment);
     }
 
-    @Command(description = "List all nodes", mixinStandardHelpOptions = true)
+    @Command(description = "List all nodes.", mixinStandardHelpOptions = true)
     int list() {
         return target.run(session -> {
             var answer = session.client().get("/servers");
@@ -57,7 +57,7 @@ final class ServerCommand {
                                 "state",
                                 "health",
                                 "voter",
-                                "speaks",
+                                "traffic",
                                 "incarnation",
                                 "memoryMiB",
                                 "reservedMiB",
@@ -79,10 +79,10 @@ final class ServerCommand {
                                 .forEach(node ->
                                         ((ObjectNode) node)
                                                 .put(
-                                                        "speaks",
+                                                        "traffic",
                                                         told.path("encrypted").asBoolean()
                                                                 ? "encrypted"
-                                                                : "readably")));
+                                                                : "plaintext")));
     }
 
     /** A warning about nodes whose API answers anybody. */
@@ -95,7 +95,7 @@ final class ServerCommand {
         return open.isEmpty()
                 ? Optional.empty()
                 : Optional.of(
-                        "OPEN TO ALL: whoever reaches the API of %s can stop and delete every VM, because no token is asked for. Set belay.http.token-file there"
+                        "OPEN TO ALL: the API on %s requires no token, so anyone who can reach it can stop and delete every VM. Set belay.http.token-file there"
                                 .formatted(String.join(", ", open)));
     }
 
@@ -109,7 +109,7 @@ final class ServerCommand {
                             .map(JsonNode::asText)
                             .filter(other -> name.compareTo(other) < 0)
                             .map(other ->
-                                    "CUT OFF: %s and %s do not hear each other, though others hear both. Look at the network between them"
+                                    "CUT OFF: %s and %s cannot reach each other, although other nodes can reach both. Check the network between them"
                                             .formatted(name, other));
                 })
                 .toList();
@@ -126,7 +126,7 @@ final class ServerCommand {
         boolean isNeeded = nodes.valueStream().anyMatch(node -> node.path("needed").asBoolean());
         return isNeeded && !silent.isEmpty()
                 ? Optional.of(
-                        "NO VOTE TO SPARE: without %s, all VMs stand still if one more voting node fails or is switched off. Bring it back first"
+                        "NO VOTE TO SPARE: with %s down, losing one more voting node breaks quorum and pauses all VMs. Bring all voting nodes back before you shut down another"
                                 .formatted(String.join(" and ", silent)))
                 : Optional.empty();
     }
@@ -137,7 +137,7 @@ final class ServerCommand {
                 .filter(node -> node.path("clockAheadSeconds").isNumber())
                 .map(node -> {
                     long ahead = node.path("clockAheadSeconds").asLong();
-                    return "CLOCKS DIFFER: that of %s is %d s %s that of the node that answers. Let NTP set them"
+                    return "CLOCKS DIFFER: the clock on %s is %d s %s the queried node. Synchronize the clocks with NTP"
                             .formatted(
                                     node.path("name").asText(),
                                     Math.abs(ahead),
@@ -148,8 +148,8 @@ final class ServerCommand {
 
     @Command(
             description = {
-                "Let one more machine join the cluster: prints the command to run there.",
-                "Its token works once, and for an hour."
+                "Add a node: print the join command to run on the new machine.",
+                "The join token is single-use and valid for one hour."
             },
             mixinStandardHelpOptions = true)
     int add() {
@@ -169,11 +169,11 @@ final class ServerCommand {
 
     @Command(
             description = {
-                "Take a node out of the cluster for good. Its name is not given again.",
-                "Empty a server first (belay server maintenance); a dead one must be fenced."
+                "Permanently remove a node from the cluster. Its name cannot be reused.",
+                "Evacuate a server first (belay server maintenance). A failed server must be fenced."
             },
             mixinStandardHelpOptions = true)
-    int remove(@Parameters(paramLabel = "<name>", description = "The node's name") String name) {
+    int remove(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
             var answer = session.client().change("DELETE", path(name));
             session.print(
@@ -181,7 +181,7 @@ final class ServerCommand {
                     () ->
                             session.out()
                                     .println(
-                                            "%s is removed. The nodes are: %s"
+                                            "%s was removed. Remaining cluster nodes: %s"
                                                     .formatted(
                                                             name,
                                                             answer.body()
@@ -195,9 +195,9 @@ final class ServerCommand {
     }
 
     @Command(
-            description = "Show one node with all that is known of it",
+            description = "Show a node's details.",
             mixinStandardHelpOptions = true)
-    int show(@Parameters(paramLabel = "<name>", description = "The node's name") String name) {
+    int show(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
             var answer = session.client().get(path(name));
             session.print(answer, () -> Table.printFields(session.out(), inLines(answer.body())));
@@ -219,35 +219,35 @@ final class ServerCommand {
     }
 
     @Command(
-            description = "End a server's quarantine: it gets new VMs again",
+            description = "Release a server from quarantine so that it can receive VMs again.",
             mixinStandardHelpOptions = true)
-    int release(@Parameters(paramLabel = "<name>", description = "The server's name") String name) {
+    int release(@Parameters(paramLabel = "<name>", description = "Server name") String name) {
         return target.run(
                 session -> tell(session, session.client().change("POST", path(name) + "/release")));
     }
 
     @Command(
             description = {
-                "Empty a server before you work on it, and keep new VMs off it until you activate it.",
-                "Its VMs go on on other servers and do not notice, unless they have a local disk or no server fits.",
-                "What cannot move stays and is told."
+                "Put a server in maintenance mode and evacuate it. It receives no VMs until you activate it.",
+                "VMs are live-migrated, unless they have a local disk or no other server can host them.",
+                "VMs that cannot be migrated stay on the server and are listed."
             },
             mixinStandardHelpOptions = true)
     int maintenance(
-            @Parameters(paramLabel = "<name>", description = "The server's name") String name,
+            @Parameters(paramLabel = "<name>", description = "Server name") String name,
             @Option(
                             names = "--restart-vms",
                             description =
-                                    "Also shut down VMs that cannot move while they run, and start them elsewhere")
+                                    "Shut down VMs that cannot be live-migrated and start them on another server")
                     boolean restart,
-            @Option(names = "--no-wait", description = "Do not wait until it is empty")
+            @Option(names = "--no-wait", description = "Do not wait for the evacuation to finish")
                     boolean noWait,
             @Option(
                             names = "--timeout",
                             paramLabel = "<seconds>",
                             defaultValue = "600",
                             converter = Seconds.class,
-                            description = "Wait no longer than this; default: ${DEFAULT-VALUE}")
+                            description = "Maximum time to wait. Default: ${DEFAULT-VALUE}")
                     int timeout) {
         return target.run(session -> {
             var answer =
@@ -272,10 +272,10 @@ final class ServerCommand {
     }
 
     @Command(
-            description = "End a server's maintenance: it gets VMs again",
+            description = "Take a server out of maintenance mode so that it can receive VMs again.",
             mixinStandardHelpOptions = true)
     int activate(
-            @Parameters(paramLabel = "<name>", description = "The server's name") String name) {
+            @Parameters(paramLabel = "<name>", description = "Server name") String name) {
         return target.run(session ->
                 tell(session, session.client().change("POST", path(name) + "/activate")));
     }
@@ -283,18 +283,18 @@ final class ServerCommand {
     @Command(
             name = "confirm-off",
             description = {
-                "Tell Belay that a server is off, so that its VMs start elsewhere when its lease is over.",
-                "Look at the machine itself first: if it runs after all, its VMs are stopped there.",
-                "WARNING: of a server that is fenced already, your word is the proof.",
-                "If it runs after all, a VM in lockstep may run twice."
+                "Confirm that a server is powered off, so that its VMs fail over when its lease expires.",
+                "Check the machine itself first. If it is still running, its VMs will be stopped there.",
+                "WARNING: If the server is already fenced, Belay relies on your confirmation alone.",
+                "If you are wrong, a lockstep VM may run twice (split brain)."
             },
             mixinStandardHelpOptions = true)
     int confirmOff(
-            @Parameters(paramLabel = "<name>", description = "The server's name") String name,
+            @Parameters(paramLabel = "<name>", description = "Server name") String name,
             @Option(
                             names = "--yes-i-checked",
                             required = true,
-                            description = "I have seen with my own eyes that it is off")
+                            description = "Confirm that you have personally checked that the server is off")
                     boolean checked) {
         return target.run(session -> {
             var body = ApiClient.MAPPER.createObjectNode().put("confirm", checked ? name : "");
@@ -306,15 +306,15 @@ final class ServerCommand {
 
     @Command(
             description = {
-                "Let a node that lost its data folder begin with an empty one.",
-                "Until it has what the others have, the journal does without it: all the others must be up."
+                "Allow a node that lost its data directory to rejoin with an empty one.",
+                "The node does not count toward quorum until it has caught up, so all other nodes must be up."
             },
             mixinStandardHelpOptions = true)
-    int readmit(@Parameters(paramLabel = "<name>", description = "The node's name") String name) {
+    int readmit(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
             tell(session, session.client().change("POST", path(name) + "/readmit"));
             if (!session.json()) {
-                session.out().println("Now start it again; it catches up by itself.");
+                session.out().println("Now start the node. It will catch up automatically.");
             }
         });
     }
@@ -335,7 +335,7 @@ final class ServerCommand {
             if (body.path("needed").asBoolean() && !body.path("maintenance").isNull()) {
                 session.out()
                         .println(
-                                "WARNING: do not switch %s off yet: all VMs of the cluster would stand still."
+                                "WARNING: do not power off %s yet. The cluster would lose quorum and pause all VMs."
                                         .formatted(body.path("name").asText()));
             }
             warnings(body.path("maintenance")).forEach(session.out()::println);
@@ -347,7 +347,7 @@ final class ServerCommand {
                 .path("unprotected")
                 .valueStream()
                 .map(vm ->
-                        "WARNING: %s runs on one server only, because no other one takes its second copy now."
+                        "WARNING: %s has no redundancy, because no other server can host its secondary or mirror right now."
                                 .formatted(vm.asText()))
                 .toList();
     }
@@ -355,7 +355,7 @@ final class ServerCommand {
     static String path(String name) {
         if (name.isBlank()) {
             throw new CliException(
-                    "Expected a server's name, but got nothing.", "See: belay server list");
+                    "A server name is required.", "See: belay server list");
         }
         return "/servers/" + URLEncoder.encode(name, StandardCharsets.UTF_8).replace("+", "%20");
     }

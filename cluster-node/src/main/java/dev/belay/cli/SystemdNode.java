@@ -44,7 +44,7 @@ final class SystemdNode implements NodeService {
                     .noneMatch(file -> file.startsWith(jars) && file.endsWith(" (deleted)"));
         } catch (AccessDeniedException _) {
             throw new CliException(
-                    "Only root can look at this machine's node.", "Run this as root.");
+                    "Only root can inspect the local node.", "Run as root.");
         }
     }
 
@@ -89,9 +89,9 @@ final class SystemdNode implements NodeService {
         var said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         if (process.waitFor() != 0) {
             throw new CliException(
-                    "Expected '%s' to work, but it says: %s"
+                    "'%s' failed: %s"
                             .formatted(String.join(" ", command), said.strip()),
-                    "Run this as root.");
+                    "Run as root.");
         }
         return said.strip();
     }
@@ -101,8 +101,8 @@ final class SystemdNode implements NodeService {
             return new ProcessBuilder(command).redirectErrorStream(true).start();
         } catch (IOException e) {
             throw new CliException(
-                    "Expected systemd to run this machine's node, but there is no systemctl.",
-                    "End the node's process yourself: whatever started it starts it again, with the new version.");
+                    "Cannot restart the local node: systemctl was not found.",
+                    "Stop the node process manually. Its supervisor will restart it with the new version.");
         }
     }
 }

@@ -40,7 +40,7 @@ final class Target {
             paramLabel = "<url>",
             scope = ScopeType.INHERIT,
             description =
-                    "A node's API; any node will do. Default: $BELAY_API, else where you logged in last, else "
+                    "API URL of any node. Default: $BELAY_API, then the node you last logged in to, then "
                             + DEFAULT_API)
     private Optional<String> api = Optional.empty();
 
@@ -48,10 +48,10 @@ final class Target {
             names = {"--lab", "--name"},
             paramLabel = "<lab>",
             scope = ScopeType.INHERIT,
-            description = "Ask the nodes of this lab, in turn, until one answers")
+            description = "Use the first node of this lab that responds")
     private Optional<String> lab = Optional.empty();
 
-    @Option(names = "--json", scope = ScopeType.INHERIT, description = "Print the API's JSON")
+    @Option(names = "--json", scope = ScopeType.INHERIT, description = "Print the API response as JSON")
     private boolean json;
 
     @Mixin private final Access access;
@@ -110,10 +110,10 @@ final class Target {
             tell(
                     err,
                     "The connection failed: " + e.getMessage(),
-                    "Try again; another node can be named with --api.");
+                    "Try again, or select another node with --api.");
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            tell(err, "Interrupted.", "What was asked for may still be carried out.");
+            tell(err, "Interrupted.", "The request may still take effect.");
         } finally {
             out.flush();
             err.flush();
@@ -170,7 +170,7 @@ final class Target {
     private List<URI> nodes() {
         if (api.isPresent() && lab.isPresent()) {
             throw new ParameterException(
-                    spec.commandLine(), "Expected either --api or --lab, but got both");
+                    spec.commandLine(), "Use either --api or --lab, not both");
         }
         return lab.isPresent()
                 ? labNodes(lab.get())
@@ -205,14 +205,14 @@ final class Target {
         }
         throw new ParameterException(
                 spec.commandLine(),
-                "Expected the API's address like http://10.0.0.1:7350, but got '%s'"
+                "Invalid API URL '%s'. Example: http://10.0.0.1:7350"
                         .formatted(text));
     }
 
     private List<URI> labNodes(String name) {
         if (!name.matches("[A-Za-z0-9][A-Za-z0-9_.-]*")) {
             throw new ParameterException(
-                    spec.commandLine(), "Expected a lab's name, but got '%s'".formatted(name));
+                    spec.commandLine(), "Invalid lab name '%s'".formatted(name));
         }
         var home = environment.get("BELAY_LAB_HOME").orElse(DEFAULT_LAB_HOME);
         var file = Path.of(home, name, "lab.json");
@@ -228,12 +228,12 @@ final class Target {
         } catch (IOException e) {
             throw new CliException(
                     "There is no lab '%s': %s cannot be read.".formatted(name, file),
-                    "Start one first, or set BELAY_LAB_HOME to the folder that holds it.");
+                    "Start the lab first, or set BELAY_LAB_HOME to the directory that contains it.");
         }
         if (found.isEmpty()) {
             throw new CliException(
-                    "Lab '%s' names no node with an API in %s.".formatted(name, file),
-                    "Start the lab anew.");
+                    "Lab '%s' has no API address in %s.".formatted(name, file),
+                    "Recreate the lab.");
         }
         return found;
     }

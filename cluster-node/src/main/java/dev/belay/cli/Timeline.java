@@ -11,7 +11,7 @@ final class Timeline {
 
     static void print(PrintWriter out, String vm, JsonNode failovers) {
         if (failovers.isEmpty()) {
-            out.println("VM '%s' has had no failover.".formatted(vm));
+            out.println("VM '%s' has had no failovers.".formatted(vm));
         }
         var gap = "";
         for (var failover : failovers) {
@@ -27,13 +27,13 @@ final class Timeline {
                 "%s: %s, %s"
                         .formatted(
                                 failover.path("planned").asBoolean()
-                                        ? "Planned move"
+                                        ? "Planned migration"
                                         : "Failover " + failover.path("number").asInt(),
                                 servers(failover),
                                 end.isNull()
-                                        ? "still going on"
-                                        : seconds(end.asLong()) + " in all"));
-        out.println("  began  " + millis(failover.path("startedAt").asText()));
+                                        ? "in progress"
+                                        : seconds(end.asLong()) + " in total"));
+        out.println("  start  " + millis(failover.path("startedAt").asText()));
         out.println("  cause  " + failover.path("cause").asText());
         var steps = failover.path("steps");
         int width = 0;

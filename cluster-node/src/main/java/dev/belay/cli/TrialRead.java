@@ -20,12 +20,12 @@ final class TrialRead {
             try {
                 if (!isReadable(backup.path().resolve(image))) {
                     throw new CliException(
-                            "The backup is damaged: %s cannot be read to its end. Nothing was changed."
+                            "The backup is damaged: %s cannot be read completely. Nothing was changed."
                                     .formatted(image),
                             new BackupCheck(err).lastGood(backup));
                 }
             } catch (IOException _) {
-                err.println("WARNING: Not checked, because this machine has no qemu-img.");
+                err.println("WARNING: Check skipped because qemu-img is not installed on this machine.");
             }
         }
     }

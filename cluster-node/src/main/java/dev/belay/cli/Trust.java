@@ -37,9 +37,9 @@ public final class Trust {
             return chosen.isPresent() ? context(chosen.get()) : SSLContext.getDefault();
         } catch (GeneralSecurityException | IOException e) {
             throw new CliException(
-                    "Expected certificates to trust in %s, but: %s"
+                    "Cannot load trusted certificates from %s: %s"
                             .formatted(chosen.map(Path::toString).orElse("the JDK"), e),
-                    "Name a PEM file that you may read with --ca-file.");
+                    "Specify a readable PEM file with --ca-file.");
         }
     }
 
@@ -97,7 +97,7 @@ public final class Trust {
             context.init(null, new TrustManager[] {trusted}, null);
             return context;
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("Every Java has TLS", e);
+            throw new IllegalStateException("TLS is not available in this Java runtime", e);
         }
     }
 
@@ -119,7 +119,7 @@ public final class Trust {
             seen = Optional.of(shown);
             if (expected.filter(it -> !it.equals(shown)).isPresent()) {
                 throw new CertificateException(
-                        "it is not the one that you were given: its fingerprint is " + shown);
+                        "fingerprint mismatch: the node presented " + shown);
             }
         }
 
@@ -144,19 +144,19 @@ public final class Trust {
         @Override
         public void checkClientTrusted(X509Certificate[] chain, String type, Socket socket)
                 throws CertificateException {
-            throw new CertificateException("No client comes to a command");
+            throw new CertificateException("Client certificates are not supported");
         }
 
         @Override
         public void checkClientTrusted(X509Certificate[] chain, String type, SSLEngine engine)
                 throws CertificateException {
-            throw new CertificateException("No client comes to a command");
+            throw new CertificateException("Client certificates are not supported");
         }
 
         @Override
         public void checkClientTrusted(X509Certificate[] chain, String type)
                 throws CertificateException {
-            throw new CertificateException("No client comes to a command");
+            throw new CertificateException("Client certificates are not supported");
         }
 
         @Override
@@ -193,7 +193,7 @@ public final class Trust {
             }
         }
         if (store.size() == 0) {
-            throw new CertificateException("there is none");
+            throw new CertificateException("no certificates found");
         }
         return store;
     }

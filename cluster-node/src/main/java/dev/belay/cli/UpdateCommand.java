@@ -25,8 +25,8 @@ import picocli.CommandLine.Option;
 @Command(
         name = "update",
         description = {
-            "Let this machine's node go on with the version of Belay that is installed, while its VMs run.",
-            "Run it as root on one machine after the other. It refuses while a node is missing, a VM is getting its second copy, or one with a shared disk runs here."
+            "Restart the local node with the newly installed Belay version. VMs keep running.",
+            "Run as root, on one machine at a time. The update is refused while a node is down, a VM is syncing, or a VM with a shared disk is running on this server."
         },
         mixinStandardHelpOptions = true)
 final class UpdateCommand implements Callable<Integer> {
@@ -46,26 +46,26 @@ final class UpdateCommand implements Callable<Integer> {
             defaultValue = "600",
             converter = Seconds.class,
             description =
-                    "Wait no longer than this until all VMs are covered again; default: ${DEFAULT-VALUE}")
+                    "Maximum time to wait for all VMs to be protected again. Default: ${DEFAULT-VALUE}")
     private int timeout;
 
     @Option(
             names = "--anyway",
             description =
-                    "Also while VMs with a shared disk run here. They reboot if the node starts slowly")
+                    "Update even if VMs with shared disks are running here. They reboot if the node is slow to start")
     private boolean anyway;
 
     private static final class Instead {
         @Option(
                 names = "--back",
                 description =
-                        "Return to the version that ran before. That works until the update is final, and also while a node is missing if the others are a majority without this one")
+                        "Roll back to the previous version. Possible until the update is final, even with a node down, provided the cluster keeps quorum without the local node")
         private boolean back;
 
         @Option(
                 names = "--finish",
                 description =
-                        "When all nodes are updated: make that final now, and not ten minutes later")
+                        "Once all nodes are updated, finalize the update now instead of after ten minutes")
         private boolean finish;
     }
 
@@ -90,7 +90,7 @@ final class UpdateCommand implements Callable<Integer> {
                         () ->
                                 session.out()
                                         .println(
-                                                "The update is final: no node can go back to the version before."));
+                                                "The update is final. Nodes can no longer be rolled back."));
             } else if (instead.back) {
                 goBack(session);
             } else {
@@ -103,7 +103,7 @@ final class UpdateCommand implements Callable<Integer> {
         var node = session.client().get("/health/ready").body().path("node").asText();
         var newest = versions.flatMap(all -> all.get(Which.NEWEST));
         if (service.runsFrom(newest.map(Installed::folder).orElseGet(UpdateCommand::ownFolder))) {
-            session.err().println("%s has %s already.".formatted(node, release()));
+            session.err().println("%s is already running %s.".formatted(node, release()));
         } else {
             new UpdateGuard(session).check(node);
             spareSharedDisks(Optional.of(session.client().get("/vms")), node);
@@ -118,8 +118,8 @@ final class UpdateCommand implements Callable<Integer> {
                 versions.flatMap(all -> all.get(Which.PREVIOUS))
                         .orElseThrow(() ->
                                 new CliException(
-                                        "There is no version on this machine to go back to.",
-                                        "Only Debian's package keeps the version before, until the update is final."));
+                                        "This machine has no previous version to roll back to.",
+                                        "Only the Debian package keeps the previous version, and only until the update is final."));
         // A node that does not start with the new version answers nothing, and needs this most.
         var ready = session.client().look("/health/ready").map(Answer::body);
         if (ready.isPresent()) {
@@ -129,28 +129,28 @@ final class UpdateCommand implements Callable<Integer> {
                     .filter(version -> version > previous.speaks())
                     .ifPresent(_ -> {
                         throw new CliException(
-                                "There is no way back to %s: the update is final, and the cluster uses what that does not understand."
+                                "Cannot roll back to %s: the update is final, and that release does not support the new cluster version."
                                         .formatted(plain(previous.name())),
                                 "");
                     });
         }
         if (service.needs().version() > previous.speaks()) {
             throw new CliException(
-                    "There is no way back to %s: this machine's node has noted that the cluster is about to use what that does not understand."
+                    "Cannot roll back to %s: the local node has already acknowledged a new cluster version, which that release does not support."
                             .formatted(plain(previous.name())),
-                    "The update becomes final as soon as all nodes have noted it. To try that now, and hear which one cannot: belay update --finish");
+                    "The update becomes final once all nodes have acknowledged it. To retry now and see which node is blocking it: belay update --finish");
         }
         var unknown = service.settingsUnknownTo(previous.folder());
         if (!unknown.isEmpty()) {
             throw new CliException(
-                    "Nothing was changed: %s does not know %s, and would not start."
+                    "Nothing was changed: %s does not support %s and would fail to start."
                             .formatted(plain(previous.name()), String.join(", ", unknown)),
-                    "Take that out of /etc/belay/belay.conf first.");
+                    "Remove the unsupported settings from /etc/belay/belay.conf first.");
         }
-        var node = ready.map(body -> body.path("node").asText()).orElse("This machine's node");
+        var node = ready.map(body -> body.path("node").asText()).orElse("The local node");
         if (ready.isPresent() && service.runsFrom(previous.folder())) {
             versions.orElseThrow().choose(previous);
-            session.err().println("%s has %s already.".formatted(node, plain(previous.name())));
+            session.err().println("%s is already running %s.".formatted(node, plain(previous.name())));
             return;
         }
         session.client()
@@ -195,8 +195,8 @@ final class UpdateCommand implements Callable<Integer> {
         var root = Path.of(System.getProperty("belay.root", ""));
         if (Files.exists(root.resolve("docker"))) {
             throw new CliException(
-                    "A container's files never change: it gets a new version as a whole.",
-                    "How, while its VMs run on elsewhere, is in docker.md of the manual.");
+                    "A container cannot be updated in place. Replace it using the new image.",
+                    "See docker.md in the manual for how to keep its VMs running meanwhile.");
         }
         return Files.exists(root.resolve("lib")) ? root : root.resolve("target");
     }
@@ -246,11 +246,11 @@ final class UpdateCommand implements Callable<Integer> {
                             String.join(", ", others));
         }
         var due = versions.path("due");
-        return "All have %s.%s"
+        return "All nodes have %s.%s"
                 .formatted(
                         release,
                         due.isTextual()
-                                ? " In %s that is for good (now: belay update --finish)."
+                                ? " The update becomes final in %s. To finalize it now: belay update --finish"
                                         .formatted(
                                                 inWords(
                                                         Duration.between(

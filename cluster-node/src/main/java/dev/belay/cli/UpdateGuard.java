@@ -25,8 +25,8 @@ record UpdateGuard(Session session) {
         refuseWithoutMajority(nodes, node);
         if (session.client().get("/disarm").body().path("disarmed").asBoolean()) {
             throw new CliException(
-                    "Somebody has stopped automatic moves, so no failure is covered now.",
-                    "When that is over, update. To end it: belay arm");
+                    "Cannot update while automatic failover is disarmed.",
+                    "Wait for the disarm period to expire, or run: belay arm");
         }
         refuseWhileVmsGetCover();
     }
@@ -39,11 +39,11 @@ record UpdateGuard(Session session) {
                         .toList();
         if (!missing.isEmpty()) {
             throw new CliException(
-                    "Nothing was changed: %s %s missing, and while this machine's node starts anew, no other one should be."
+                    "Nothing was changed: %s %s down. All other nodes must be up while the local node restarts."
                             .formatted(
                                     String.join(" and ", missing),
                                     missing.size() == 1 ? "is" : "are"),
-                    "Bring it back first, until all are up in: belay server list");
+                    "Bring all nodes back first. To check: belay server list");
         }
     }
 
@@ -51,9 +51,9 @@ record UpdateGuard(Session session) {
     static void refuseWithoutMajority(JsonNode nodes, String node) {
         if (is("needed", nodes, node) && votesBeside(node, nodes)) {
             throw new CliException(
-                    "Nothing was changed: without %s, fewer than a majority of the voting nodes are left, and all VMs would stand still."
+                    "Nothing was changed: without %s, the cluster would lose quorum and pause all VMs."
                             .formatted(node),
-                    "Bring back the nodes that are missing; if some have just joined or left, wait for some seconds. See: belay server show "
+                    "Bring back the nodes that are down. If a node has just joined or left, wait a few seconds. See: belay server show "
                             + node);
         }
     }
@@ -71,9 +71,9 @@ record UpdateGuard(Session session) {
                         .toList();
         if (!endangered.isEmpty()) {
             throw new CliException(
-                    "Nothing was changed: a VM with a shared disk reboots if its node needs more than a few seconds to start, and %s runs %s."
+                    "Nothing was changed: %s is running VMs with shared disks (%s), which reboot if the node takes more than a few seconds to start."
                             .formatted(node, String.join(", ", endangered)),
-                    "Let them move away first, while they run: belay server maintenance %s. Or take that risk: --anyway"
+                    "Live-migrate them first: belay server maintenance %s. To accept the risk, use --anyway."
                             .formatted(node));
         }
     }
@@ -89,7 +89,7 @@ record UpdateGuard(Session session) {
         // A node of the last release does not tell whether it is needed.
         return is("voter", nodes, node) && !votesBeside(node, nodes)
                 ? Optional.of(
-                        "%s votes alone: VMs may stand still until it is back, which takes some seconds. With three nodes they would not."
+                        "%s is the only voting node, so VMs may pause for a few seconds while it restarts. A three-node cluster avoids this."
                                 .formatted(node))
                 : Optional.empty();
     }
@@ -119,11 +119,11 @@ record UpdateGuard(Session session) {
             find(vms, vm -> ON_ITS_WAY.contains(vm.path("state").asText()))
                     .ifPresent(vm -> {
                         throw new CliException(
-                                "Nothing was changed: %s is not covered yet. %s"
+                                "Nothing was changed: %s is not protected yet. %s"
                                         .formatted(
                                                 vm.path("name").asText(),
                                                 vm.path("explanation").asText()),
-                                "Update when it is. See: belay vm show "
+                                "Retry once it is protected. See: belay vm show "
                                         + vm.path("name").asText());
                     });
             if (find(vms, UpdateGuard::isLooking).isEmpty()

@@ -46,12 +46,12 @@ record UpdateProgress(
         while (!isReady()) {
             if (elapsed().compareTo(patience) >= 0) {
                 throw new CliException(
-                        "%s is not back after %d s.".formatted(node, patience.toSeconds()),
-                        "Why: journalctl -u belay-node. To return to the version before: belay update --back");
+                        "%s is still not ready after %d s.".formatted(node, patience.toSeconds()),
+                        "Check the log: journalctl -u belay-node. To roll back: belay update --back");
             }
             Thread.sleep(PAUSE);
         }
-        tell("%s is back with %s%s".formatted(node, release, whatRanOn()));
+        tell("%s restarted with %s%s".formatted(node, release, whatRanOn()));
     }
 
     /** Goes on from "alpha is back", after telling of each VM that did not run on. */
@@ -68,14 +68,14 @@ record UpdateProgress(
                         .toList();
         for (var name : others) {
             var vm = now.get(name);
-            tell(name + ": " + (vm == null ? "gone" : vm.path("explanation").asText()));
+            tell(name + ": " + (vm == null ? "deleted" : vm.path("explanation").asText()));
         }
         int ranOn = here.size() - others.size();
         return switch (ranOn) {
             case 0 -> "";
-            case 1 -> others.isEmpty() ? "; its VM ran on" : "; one of its VMs ran on";
+            case 1 -> others.isEmpty() ? "; its VM kept running" : "; one of its VMs kept running";
             default ->
-                    "; %s %d VMs ran on".formatted(others.isEmpty() ? "its" : "the other", ranOn);
+                    "; %s %d VMs kept running".formatted(others.isEmpty() ? "its" : "the other", ranOn);
         };
     }
 
@@ -107,8 +107,8 @@ record UpdateProgress(
                     if (lacking.remove(name)) {
                         tell(
                                 EmptyingProgress.isForTwo(vm)
-                                        ? name + " has its second copy again"
-                                        : name + " is covered again");
+                                        ? name + " is back in sync"
+                                        : name + " is protected again");
                     }
                 } else if (wasCovered(name)) {
                     lacking.add(name);
@@ -119,12 +119,12 @@ record UpdateProgress(
             }
             if (elapsed().compareTo(patience) >= 0) {
                 throw new CliException(
-                        "After %d s %s not covered yet."
+                        "Timed out after %d s: %s not protected yet."
                                 .formatted(
                                         patience.toSeconds(),
                                         String.join(" and ", lacking)
                                                 + (lacking.size() == 1 ? " is" : " are")),
-                        "That goes on by itself. Update no other node before all are PROTECTED in: belay vm list");
+                        "Recovery continues in the background. Do not update another node until belay vm list shows all VMs as PROTECTED.");
             }
             if (System.nanoTime() - told >= SIGN_OF_LIFE.toNanos()) {
                 told = System.nanoTime();
@@ -139,7 +139,7 @@ record UpdateProgress(
     private static String onItsWay(JsonNode vm) {
         var progress = vm.path("progress");
         return progress.isObject()
-                ? "its second copy is being made, %d %%".formatted(progress.path("percent").asInt())
+                ? "syncing, %d %%".formatted(progress.path("percent").asInt())
                 : vm.path("explanation").asText();
     }
 

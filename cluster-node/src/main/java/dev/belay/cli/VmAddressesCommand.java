@@ -8,14 +8,14 @@ import picocli.CommandLine.ParentCommand;
 /** {@code belay vm addresses}. */
 @Command(
         name = "addresses",
-        description = "Ask a VM's guest agent which addresses its network cards have now",
+        description = "Show a VM's current IP addresses, as reported by its guest agent.",
         mixinStandardHelpOptions = true)
 final class VmAddressesCommand implements Callable<Integer> {
     @ParentCommand
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private VmCommand vm;
 
-    @Parameters(paramLabel = "<name>", description = "The VM's name")
+    @Parameters(paramLabel = "<name>", description = "VM name")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private String name;
 

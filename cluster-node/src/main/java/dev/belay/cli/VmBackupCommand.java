@@ -21,13 +21,13 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "backup",
         customSynopsis = {
-            "belay vm backup <name> --to <folder> [options]",
-            "       belay vm backup verify <folder>"
+            "belay vm backup <name> --to <directory> [options]",
+            "       belay vm backup verify <directory>"
         },
         description = {
-            "Back up the mirrored disks of a running or stopped VM, now or every day; or verify backups",
+            "Back up a running or stopped VM's mirrored disks, schedule daily backups, or verify backups.",
             "A running VM keeps running. Ctrl-C cancels the backup and leaves nothing behind.",
-            "'verify' compares one backup, or all in a directory, with their checksums, and needs no cluster. Exit code 0: intact; 1: damaged; 3: not verified (no checksums, or no permission)."
+            "'verify' checks one backup, or all backups in a directory, against their checksums. It works without a cluster. Exit codes: 0 intact, 1 damaged, 3 not verified (no checksums, or permission denied)."
         },
         mixinStandardHelpOptions = true)
 final class VmBackupCommand implements Callable<Integer> {
@@ -37,7 +37,7 @@ final class VmBackupCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private VmCommand vm;
 
-    @Parameters(index = "0", paramLabel = "<name>", description = "The VM's name")
+    @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private String name;
 
@@ -45,7 +45,7 @@ final class VmBackupCommand implements Callable<Integer> {
     @Parameters(
             index = "1",
             arity = "0..1",
-            paramLabel = "<folder>",
+            paramLabel = "<directory>",
             description = "After 'verify': a backup, or a directory of backups")
     private Optional<Path> toVerify = Optional.empty();
 
@@ -53,19 +53,19 @@ final class VmBackupCommand implements Callable<Integer> {
             names = "--series",
             paramLabel = "<name>",
             description =
-                    "--keep counts each series separately, so give each script its own. Default: manual")
+                    "Backup series. --keep counts each series separately, so use one per script. Default: manual")
     private Optional<String> series = Optional.empty();
 
     @Option(
             names = "--accept-mount",
-            description = "Accept that the directory is on other storage than at the last backup")
+            description = "Proceed even if the directory is on different storage than at the last backup")
     private boolean acceptMount;
 
     @Option(
             names = "--to",
-            paramLabel = "<folder>",
+            paramLabel = "<directory>",
             description =
-                    "A folder that is there on the VM's servers, an NFS mount say; the backup is a new folder in it")
+                    "Target directory, such as an NFS mount. It must exist on the VM's servers. Each backup gets a subdirectory")
     private String to = "";
 
     @Option(
@@ -79,13 +79,13 @@ final class VmBackupCommand implements Callable<Integer> {
             names = "--every",
             paramLabel = "day|never",
             description =
-                    "Belay makes a backup now and then each day, and alerts if one fails or is missed; never: no longer")
+                    "day: back up now and then daily, and alert on failed or missed backups. never: remove the schedule")
     private String every = "";
 
     @Option(
             names = "--at",
             paramLabel = "<time>",
-            description = "With --every day: the time of day on this machine. Default: 03:00")
+            description = "With --every day: local time of day. Default: 03:00")
     private Optional<String> at = Optional.empty();
 
     @Spec
@@ -124,25 +124,25 @@ final class VmBackupCommand implements Callable<Integer> {
     private Optional<String> fault() {
         boolean verifies = name.equals("verify") && to.isEmpty() && every.isEmpty();
         if (verifies || toVerify.isPresent()) {
-            return Optional.of("Expected either '<name> --to <folder>' or 'verify <folder>'")
+            return Optional.of("Specify either '<name> --to <directory>' or 'verify <directory>'")
                     .filter(_ -> !verifies || toVerify.isEmpty());
         }
         if (!every.isEmpty() && (series.isPresent() || acceptMount)) {
             return Optional.of(
-                    "Expected no --series or --accept-mount with --every: they are for a single backup");
+                    "--series and --accept-mount apply to a single backup and cannot be used with --every");
         }
         if (every.equals("never")) {
-            return Optional.of("Expected no --to, --keep or --at with --every never")
+            return Optional.of("--to, --keep and --at cannot be used with --every never")
                     .filter(_ -> !to.isEmpty() || keep.isPresent() || at.isPresent());
         }
         if (!every.isEmpty() && !every.equals("day")) {
             return Optional.of(
-                    "Expected --every day or --every never, but got '%s'".formatted(every));
+                    "--every must be day or never, not '%s'".formatted(every));
         }
         if (to.isEmpty()) {
-            return Optional.of("Expected a folder: --to /backup");
+            return Optional.of("A target directory is required, such as --to /backup");
         }
-        return at.filter(_ -> every.isEmpty()).map(_ -> "Expected --every day with --at");
+        return at.filter(_ -> every.isEmpty()).map(_ -> "--at requires --every day");
     }
 
     private void plan(Session session) throws InterruptedException {
@@ -161,7 +161,7 @@ final class VmBackupCommand implements Callable<Integer> {
     }
 
     private String inWords(JsonNode plan) {
-        return "Belay saves %s in %s each day at %s (%s)%s. %s. See how it goes: belay vm backups"
+        return "%s will be backed up to %s daily at %s (%s)%s. %s. To check the status: belay vm backups"
                 .formatted(
                         name,
                         to,
@@ -169,9 +169,9 @@ final class VmBackupCommand implements Callable<Integer> {
                         plan.path("zone").asText(),
                         plan.hasNonNull("saved") || plan.hasNonNull("failed")
                                 ? ""
-                                : ", and for the first time now",
-                        keep.map("It keeps the newest %d of these backups"::formatted)
-                                .orElse("It keeps all of them, because --keep was not given"));
+                                : ", and the first backup starts now",
+                        keep.map("Scheduled backups to keep: %d"::formatted)
+                                .orElse("All backups are kept because --keep was not given"));
     }
 
     private void end(Session session) throws InterruptedException {
@@ -180,7 +180,7 @@ final class VmBackupCommand implements Callable<Integer> {
                 () ->
                         session.out()
                                 .println(
-                                        "Belay makes no backups of %s by itself. Those that there are stay."
+                                        "Scheduled backups of %s are off. Existing backups are kept."
                                                 .formatted(name)));
     }
 
@@ -212,15 +212,15 @@ final class VmBackupCommand implements Callable<Integer> {
                 }
             }
             throw new CliException(
-                    "The server that made the backup is gone. An unfinished folder may be left, which a later backup removes.",
-                    "Try again: the VM's other copy can be saved as well.");
+                    "Lost the connection to the server that was running the backup. If an incomplete directory remains, a later backup will remove it.",
+                    "Try again. The backup can also be taken from the VM's mirror.");
         });
     }
 
     private boolean isLast(Session session, JsonNode line, String text) {
         if (line.has("error")) {
             throw new CliException(
-                    "The backup failed, and nothing of it is left: " + line.path("error").asText(),
+                    "The backup failed and left no files behind: " + line.path("error").asText(),
                     "");
         }
         boolean done = line.path("done").asBoolean();
@@ -242,7 +242,7 @@ final class VmBackupCommand implements Callable<Integer> {
         } else {
             session.out()
                     .println(
-                            "%s is saved in %s on server %s."
+                            "%s backed up to %s on server %s."
                                     .formatted(
                                             name,
                                             line.path("folder").asText(),

@@ -12,7 +12,7 @@ import picocli.CommandLine.ParentCommand;
 /** {@code belay vm backups}. */
 @Command(
         name = "backups",
-        description = "Show which VMs Belay saves each day, and how that went last",
+        description = "List backup schedules and their latest results.",
         mixinStandardHelpOptions = true)
 final class VmBackupsCommand implements Callable<Integer> {
     @ParentCommand
@@ -30,7 +30,7 @@ final class VmBackupsCommand implements Callable<Integer> {
     private static void print(PrintWriter out, JsonNode plans) {
         if (plans.isEmpty()) {
             out.println(
-                    "Belay makes no backups by itself. To begin: belay vm backup <name> --to <folder> --every day");
+                    "No backups are scheduled. To schedule one: belay vm backup <name> --to <directory> --every day");
             return;
         }
         var rows = ApiClient.MAPPER.createArrayNode();
@@ -44,9 +44,9 @@ final class VmBackupsCommand implements Callable<Integer> {
                             "%s %s".formatted(plan.path("at").asText(), plan.path("zone").asText()))
                     .put("newest", time(plan.at("/saved/began")))
                     .put("next", time(plan.path("next")))
-                    .put("last try", lastTry(plan));
+                    .put("last attempt", lastTry(plan));
         }
-        Table.print(out, rows, "vm", "to", "keep", "at", "newest", "next", "last try");
+        Table.print(out, rows, "vm", "to", "keep", "at", "newest", "next", "last attempt");
     }
 
     private static String lastTry(JsonNode plan) {
@@ -60,7 +60,7 @@ final class VmBackupsCommand implements Callable<Integer> {
                 Duration.between(
                         Instant.parse(plan.at("/saved/began").asText()),
                         Instant.parse(plan.at("/saved/ended").asText()));
-        return "complete after %d s. %s"
+        return "completed in %d s. %s"
                 .formatted(took.toSeconds(), plan.at("/saved/remark").asText());
     }
 

@@ -21,8 +21,8 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "change",
         description = {
-            "Change a VM that exists: all that its specification says, or single things of it",
-            "What its guest sees changes only while it is stopped. Mirrored disks keep their data; one that is taken away stays as a file."
+            "Change a VM's settings, or replace its whole specification.",
+            "Changes that are visible to the guest require a stopped VM. Mirrored disks keep their data. If you remove one, its files are kept."
         },
         mixinStandardHelpOptions = true)
 final class VmChangeCommand implements Callable<Integer> {
@@ -37,36 +37,36 @@ final class VmChangeCommand implements Callable<Integer> {
     @Parameters(
             arity = "0..1",
             paramLabel = "<name>",
-            description = "The VM's name; a file names it itself")
+            description = "VM name (optional with --file)")
     private Optional<String> name = Optional.empty();
 
     @Option(
             names = {"-f", "--file"},
             paramLabel = "<file>",
-            description = "The whole specification, as for 'create'; '-' reads it from stdin")
+            description = "Complete specification, as for 'create'. Use '-' for stdin")
     private Optional<String> file = Optional.empty();
 
-    @Option(names = "--memory", paramLabel = "<size>", description = "Its memory: MiB, or like 4G")
+    @Option(names = "--memory", paramLabel = "<size>", description = "Memory in MiB, or with a unit, such as 4G")
     private Optional<String> memory = Optional.empty();
 
-    @Option(names = "--cpus", paramLabel = "<number>", description = "Its processors")
+    @Option(names = "--cpus", paramLabel = "<number>", description = "Number of CPUs")
     private Optional<Integer> cpus = Optional.empty();
 
     @Option(
             names = "--priority",
             paramLabel = "<number>",
-            description = "0 to 1000; also while it runs")
+            description = "Priority, 0 to 1000. Can be changed while the VM is running")
     private Optional<Integer> priority = Optional.empty();
 
     @Option(
             names = "--disk",
             paramLabel = "<disk>=<size>",
-            description = "The new size of a mirrored disk, which never gets smaller")
+            description = "Grow a mirrored disk to this size. Disks cannot shrink")
     private Map<String, String> disks = new LinkedHashMap<>();
 
     @Option(
             names = "--secure-boot-2023",
-            description = "Add Microsoft's 2023 Secure Boot certificates at its next start")
+            description = "Add Microsoft's 2023 Secure Boot certificates at the next start")
     private boolean secureBoot2023;
 
     @Override
@@ -75,7 +75,7 @@ final class VmChangeCommand implements Callable<Integer> {
         if (file.isPresent() == !fields.isEmpty() || (file.isEmpty() && name.isEmpty())) {
             throw new ParameterException(
                     spec.commandLine(),
-                    "Expected either -f <file>, or a VM's name and what to change, like: belay vm change web --memory 4096");
+                    "Specify either -f <file>, or a VM name and the settings to change. Example: belay vm change web --memory 4096");
         }
         return vm.target.run(session -> {
             var answer =

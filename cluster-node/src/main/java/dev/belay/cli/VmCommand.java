@@ -29,7 +29,7 @@ import picocli.CommandLine.TypeConversionException;
 /** {@code belay vm …}. */
 @Command(
         name = "vm",
-        description = "Create, show, change, start, stop and delete VMs",
+        description = "Create and manage VMs.",
         subcommands = {
             VmChangeCommand.class,
             VmDisksCommand.class,
@@ -43,8 +43,8 @@ import picocli.CommandLine.TypeConversionException;
         },
         mixinStandardHelpOptions = true)
 final class VmCommand {
-    private static final String NAME = "The VM's name";
-    private static final String DRIVE = "The drive's name, as 'cdroms' in the VM's file has it";
+    private static final String NAME = "VM name";
+    private static final String DRIVE = "Drive name, as listed under 'cdroms' in the VM specification";
 
     /** The states in which the guest runs, whether or not a second server has the VM yet. */
     static final Set<String> RUNS = Set.of("Running", "Raising", "Lockstep", "GoingSolo");
@@ -77,7 +77,7 @@ final class VmCommand {
                         .findFirst()
                         .orElseThrow(() ->
                                 new TypeConversionException(
-                                        "expected restart, component or system, but got '%s'"
+                                        "must be restart, component or system, not '%s'"
                                                 .formatted(word)));
             }
         }
@@ -93,7 +93,7 @@ final class VmCommand {
     static final class Waiting {
         private static final int USUAL = 120;
 
-        @Option(names = "--wait", description = "Wait until it is done, telling progress on stderr")
+        @Option(names = "--wait", description = "Wait for completion and print progress to stderr")
         boolean wait;
 
         @Option(
@@ -101,9 +101,9 @@ final class VmCommand {
                 paramLabel = "<seconds>",
                 converter = Seconds.class,
                 description =
-                        "Wait no longer than this; default: "
+                        "Maximum time to wait. Default: "
                                 + USUAL
-                                + ", and for a stop as long as the guest may take")
+                                + ", extended to cover the guest's shutdown timeout when stopping")
         @Nullable Integer seconds;
 
         /**
@@ -153,7 +153,7 @@ final class VmCommand {
                 return word;
             }
             throw new TypeConversionException(
-                    "expected an epoch like e7, but got '%s'. Write -f before a file's name"
+                    "must be an epoch such as e7, not '%s'. Put -f before a file name"
                             .formatted(word));
         }
     }
@@ -165,12 +165,12 @@ final class VmCommand {
         @Option(
                 names = {"-f", "--file"},
                 paramLabel = "<file>",
-                description = "The specification; '-' reads it from stdin")
+                description = "VM specification. Use '-' for stdin")
         void option(String named) {
             file = named;
         }
 
-        @Parameters(arity = "0..1", paramLabel = "<file>", description = "The same")
+        @Parameters(arity = "0..1", paramLabel = "<file>", description = "Same as --file")
         void word(String named) {
             file = named;
         }
@@ -180,28 +180,27 @@ final class VmCommand {
 
     @Command(
             description = {
-                "Create a VM from a specification in YAML or JSON, and start it",
-                "A file may have several, as a list or with --- between them: then all are created, or"
-                        + " none. What vm show --json prints is taken, too."
+                "Create and start a VM from a YAML or JSON specification.",
+                "A file can define several VMs, as a list or separated by ---. Either all of them are created or none. The output of vm show --json is also accepted."
             },
             footer = {
                 "",
-                "A specification:",
+                "Example specification:",
                 "  name: web",
                 "  memoryMiB: 2048",
                 "  cpus: 2",
-                "  level: restart               # or system: runs on two servers at once",
+                "  level: restart               # or system: lockstep on two servers",
                 "  disks:",
                 "    - {name: root, kind: mirrored, image: /srv/images/web.qcow2}",
                 "  nics:",
                 "    - {bridge: br0}",
                 "",
-                "Instead of mirrored, a disk may be shared, ephemeral or local."
+                "Disk kinds: mirrored, shared, ephemeral, local."
             },
             mixinStandardHelpOptions = true)
     int create(
             @ArgGroup(multiplicity = "1") Source source,
-            @Option(names = "--no-start", description = "Leave it stopped") boolean noStart,
+            @Option(names = "--no-start", description = "Do not start the VM") boolean noStart,
             @Option(
                             names = "--with-old-disks",
                             arity = "0..1",
@@ -210,19 +209,18 @@ final class VmCommand {
                             paramLabel = "e<N>",
                             converter = OldEpoch.class,
                             description =
-                                    "Go on with the mirrored disks of the last VM of that name; if several left some, of the one whose newest epoch this is")
+                                    "Reuse the mirrored disks of the last deleted VM with this name. If several left disks behind, select one by its latest epoch")
                     String disks,
             @Option(
                             names = "--with-disks-of",
                             paramLabel = "<name>",
                             description =
-                                    "Likewise with those of a deleted VM of another name: so a VM gets a new name")
+                                    "Reuse the mirrored disks of a deleted VM with another name. Use this to rename a VM")
                     Optional<String> other,
             @Option(
                             names = "--if-missing",
                             description =
-                                    "Succeed, too, when the VM is there already as described; it"
-                                            + " is left as it is")
+                                    "Succeed without changes if the VM already exists with this specification")
                     boolean ifMissing,
             @Mixin Waiting waiting) {
         return target.run(session -> {
@@ -270,7 +268,7 @@ final class VmCommand {
         return waiting.until(stopped ? STOPPED : RUNS, session, vm.path("name").asText(), answer);
     }
 
-    @Command(description = "List all VMs", mixinStandardHelpOptions = true)
+    @Command(description = "List all VMs.", mixinStandardHelpOptions = true)
     int list() {
         return target.run(session -> {
             var answer = session.client().get("/vms");
@@ -280,7 +278,7 @@ final class VmCommand {
                         if (answer.body().isEmpty()) {
                             session.out()
                                     .println(
-                                            "There is no VM yet. Create one: belay vm create -f <file>");
+                                            "There are no VMs yet. To create one: belay vm create -f <file>");
                             return;
                         }
                         Table.print(
@@ -301,7 +299,7 @@ final class VmCommand {
     }
 
     @Command(
-            description = "Show one VM with all that is known of it",
+            description = "Show a VM's details.",
             mixinStandardHelpOptions = true)
     int show(@Parameters(paramLabel = "<name>", description = NAME) String name) {
         return target.run(session -> {
@@ -312,7 +310,7 @@ final class VmCommand {
         });
     }
 
-    @Command(description = "Start a VM", mixinStandardHelpOptions = true)
+    @Command(description = "Start a VM.", mixinStandardHelpOptions = true)
     int start(@Mixin WhichVms which, @Mixin Waiting waiting) {
         return target.run(session ->
                 which.each(
@@ -322,10 +320,10 @@ final class VmCommand {
                                 tell(session, waiting.until(RUNS, session, name, answer))));
     }
 
-    @Command(description = "Shut a VM down", mixinStandardHelpOptions = true)
+    @Command(description = "Shut down a VM.", mixinStandardHelpOptions = true)
     int stop(
             @Mixin WhichVms which,
-            @Option(names = "--kill", description = "At once, without asking the guest")
+            @Option(names = "--kill", description = "Power off immediately, without a guest shutdown")
                     boolean kill,
             @Mixin Waiting waiting) {
         return target.run(session ->
@@ -336,12 +334,12 @@ final class VmCommand {
                                 tell(session, waiting.untilStopped(session, name, answer))));
     }
 
-    @Command(description = "Shut a VM down and start it again", mixinStandardHelpOptions = true)
+    @Command(description = "Shut down a VM and start it again.", mixinStandardHelpOptions = true)
     int reboot(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Option(
                             names = "--kill",
-                            description = "Reset it: power it off without asking the guest")
+                            description = "Hard reset, without a guest shutdown")
                     boolean kill,
             @Mixin Waiting waiting) {
         return target.run(session ->
@@ -357,14 +355,8 @@ final class VmCommand {
 
     @Command(
             description = {
-                "Change how far a VM is protected, while it runs and its connections go on",
-                "restart: it starts again when its server fails. system: it runs on two servers, and"
-                        + " goes on when one fails. At that level its IPv6 is dropped, and so is"
-                        + " all that has a VLAN tag: lockstep compares only IPv4. Connections that"
-                        + " are opened just before a failover survive the next one, too, if the"
-                        + " guest has the sysctl net.ipv4.tcp_syncookies=2; on those that it opens"
-                        + " itself its first words wait for a checkpoint, and are said on a new one"
-                        + " if a failover comes first."
+                "Change a VM's protection level without interrupting the guest or its connections.",
+                "restart: the VM restarts on another server if its server fails.%nsystem: the VM runs in lockstep on two servers and keeps running if one fails.%nAt level system, IPv6 and VLAN-tagged traffic is dropped, because lockstep compares only IPv4. Set net.ipv4.tcp_syncookies=2 in the guest so that connections opened just before a failover also survive the next one. On outbound connections, the first data waits for a checkpoint. If a failover comes first, the guest must reconnect."
             },
             mixinStandardHelpOptions = true)
     int protect(
@@ -391,8 +383,7 @@ final class VmCommand {
 
     @Command(
             description =
-                    "Let the second server of a VM at level system go on with it, and end the copy"
-                            + " on the first",
+                    "Switch a VM at level system over to its secondary and stop the old primary.",
             mixinStandardHelpOptions = true)
     int switchover(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
@@ -408,13 +399,13 @@ final class VmCommand {
 
     @Command(
             description = {
-                "Let a VM go on on another server, while its guest runs and its connections go on",
-                "A VM with mirrored disks gives up its second copy first, and gets another one afterwards."
+                "Live-migrate a VM to another server. Connections stay open.",
+                "A VM with mirrored disks drops its mirror first and gets a new one afterward."
             },
             mixinStandardHelpOptions = true)
     int move(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
-            @Parameters(paramLabel = "<server>", description = "Where it is to go on")
+            @Parameters(paramLabel = "<server>", description = "Target server")
                     String server,
             @Mixin Waiting waiting) {
         return target.run(session -> {
@@ -424,9 +415,9 @@ final class VmCommand {
             var answer = waiting.until(MOVED, isOver, session, name, asked);
             if (waiting.wait && !primary(answer).equals(server)) {
                 throw new CliException(
-                        "%s stays where it is. %s"
+                        "%s was not migrated. %s"
                                 .formatted(name, answer.body().path("explanation").asText()),
-                        "What was tried: belay events " + name);
+                        "For details: belay events " + name);
             }
             tell(session, answer);
         });
@@ -434,8 +425,8 @@ final class VmCommand {
 
     @Command(
             description = {
-                "Put a medium into one of a VM's CD drives, also while it runs",
-                "It takes the place of what is in there. The guest is not asked: unmount that one first."
+                "Insert an ISO into a CD drive of a running or stopped VM.",
+                "Any ISO already in the drive is ejected by force, so unmount it in the guest first."
             },
             mixinStandardHelpOptions = true)
     int insert(
@@ -444,7 +435,7 @@ final class VmCommand {
             @Parameters(
                             paramLabel = "<file>",
                             description =
-                                    "The medium: an absolute path, the same on each server, or an image of the cluster")
+                                    "ISO: an image name, or an absolute path that is the same on every server")
                     String file) {
         var medium = ApiClient.MAPPER.createObjectNode().put("image", file);
         return target.run(session -> {
@@ -457,8 +448,8 @@ final class VmCommand {
 
     @Command(
             description = {
-                "Empty one of a VM's CD drives, also while it runs",
-                "The guest is not asked: unmount the medium first."
+                "Eject the ISO from a CD drive of a running or stopped VM.",
+                "The ISO is ejected by force, so unmount it in the guest first."
             },
             mixinStandardHelpOptions = true)
     int eject(
@@ -478,13 +469,13 @@ final class VmCommand {
 
     @Command(
             description = {
-                "Delete a stopped VM; its disks stay.",
-                "So do the files of mirrored ones: 'belay vm disks' lists and removes them, and 'belay vm create --with-old-disks' goes on with them."
+                "Delete a stopped VM. Its disks are kept.",
+                "Use 'belay vm disks' to list or remove its mirrored disks, or 'belay vm create --with-old-disks' to reuse them."
             },
             mixinStandardHelpOptions = true)
     int delete(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
-            @Option(names = "--force", description = "Also while it runs: kills it first")
+            @Option(names = "--force", description = "Power off the VM first if it is running")
                     boolean force) {
         return target.run(session -> {
             var mirrored =
@@ -504,7 +495,7 @@ final class VmCommand {
             if (mirrored.isPresent()) {
                 session.err()
                         .println(
-                                "Its mirrored disks stay on the servers. To go on with them: belay vm create -f <file> --with-old-disks. To see and remove them: belay vm disks %s."
+                                "The VM's mirrored disks were kept. To reuse them: belay vm create -f <file> --with-old-disks. To list or remove them: belay vm disks %s."
                                         .formatted(name));
             }
         });
@@ -521,8 +512,8 @@ final class VmCommand {
     @Command(
             aliases = "console",
             description = {
-                "Show what a VM's guest wrote last to its serial console, on whichever server it runs or ran",
-                "To type there: belay vm terminal."
+                "Show a VM's recent serial console output, from the server it last ran on.",
+                "For an interactive session, use belay vm terminal."
             },
             mixinStandardHelpOptions = true)
     int logs(
@@ -531,7 +522,7 @@ final class VmCommand {
                             names = {"-n", "--lines"},
                             paramLabel = "<number>",
                             defaultValue = "100",
-                            description = "So many at most; default: ${DEFAULT-VALUE}")
+                            description = "Maximum number of lines. Default: ${DEFAULT-VALUE}")
                     int lines) {
         return target.run(session ->
                 ConsoleText.print(
@@ -541,7 +532,7 @@ final class VmCommand {
     }
 
     @Command(
-            description = "Show a VM's failovers: what happened, where, when, and how long it took",
+            description = "Show a timeline of each of a VM's failovers.",
             mixinStandardHelpOptions = true)
     int failovers(@Parameters(paramLabel = "<name>", description = NAME) String name) {
         return target.run(session -> {
@@ -573,7 +564,7 @@ final class VmCommand {
                         vm.path("name").asText(),
                         state,
                         vm.path("explanation").asText(),
-                        state.equals("Raising") ? " That goes on by itself." : "");
+                        state.equals("Raising") ? " The sync continues in the background." : "");
     }
 
     /** Adds a line for each VM that is not well, and for each of which only old news are known. */
@@ -596,7 +587,7 @@ final class VmCommand {
 
     static String path(String name) {
         if (name.isBlank()) {
-            throw new CliException("Expected a VM's name, but got nothing.", "See: belay vm list");
+            throw new CliException("A VM name is required.", "See: belay vm list");
         }
         return "/vms/" + encoded(name);
     }
@@ -615,11 +606,11 @@ final class VmCommand {
             return new Content(type, Files.readAllBytes(Path.of(file)));
         } catch (NoSuchFileException e) {
             throw new CliException(
-                    "There is no file " + file + ".", "Its format: belay vm create --help");
+                    "File not found: " + file + ".", "For the file format: belay vm create --help");
         } catch (IOException e) {
             throw new CliException(
-                    "File %s cannot be read: %s.".formatted(file, e.getMessage()),
-                    "Name a file with a specification; its format: belay vm create --help");
+                    "Cannot read %s: %s.".formatted(file, e.getMessage()),
+                    "Pass a VM specification file. For the format: belay vm create --help");
         }
     }
 }

@@ -20,8 +20,8 @@ import picocli.CommandLine.ParentCommand;
 @Command(
         name = "disks",
         description = {
-            "List the files of mirrored disks on all servers, also those of deleted VMs",
-            "--remove takes away those that no VM has or may need."
+            "List mirrored disk files on all servers, including those of deleted VMs.",
+            "--remove deletes orphaned files (FREE in the list), which no VM uses or may still need."
         },
         mixinStandardHelpOptions = true)
 final class VmDisksCommand implements Callable<Integer> {
@@ -32,19 +32,19 @@ final class VmDisksCommand implements Callable<Integer> {
     @Parameters(
             arity = "0..1",
             paramLabel = "<name>",
-            description = "Only those of VMs of this name")
+            description = "Filter by VM name")
     private Optional<String> name = Optional.empty();
 
-    @Option(names = "--server", paramLabel = "<server>", description = "Only those on this server")
+    @Option(names = "--server", paramLabel = "<server>", description = "Filter by server")
     private Optional<String> server = Optional.empty();
 
-    @Option(names = "--disk", paramLabel = "<disk>", description = "Only those of this disk")
+    @Option(names = "--disk", paramLabel = "<disk>", description = "Filter by disk name")
     private Optional<String> disk = Optional.empty();
 
-    @Option(names = "--remove", description = "Remove the free ones of these, for good; asks first")
+    @Option(names = "--remove", description = "Permanently delete the matching orphaned files, after confirmation")
     private boolean remove;
 
-    @Option(names = "--yes", description = "Do not ask")
+    @Option(names = "--yes", description = "Do not ask for confirmation")
     private boolean yes;
 
     @Override
@@ -64,7 +64,7 @@ final class VmDisksCommand implements Callable<Integer> {
                     .forEach(silent ->
                             session.err()
                                     .println(
-                                            "Server %s does not answer: what it has is not among them."
+                                            "Server %s is not responding, so its files are not included."
                                                     .formatted(silent.asText())));
         });
     }
@@ -84,7 +84,7 @@ final class VmDisksCommand implements Callable<Integer> {
 
     private static void print(Session session, List<JsonNode> files) {
         if (files.isEmpty()) {
-            session.out().println("There are no such files.");
+            session.out().println("No matching disk files.");
             return;
         }
         var rows = ApiClient.MAPPER.createArrayNode().addAll(files);
@@ -110,13 +110,13 @@ final class VmDisksCommand implements Callable<Integer> {
                     .println(
                             session.json()
                                     ? "[]"
-                                    : "There is nothing to remove: no such file is free.");
+                                    : "Nothing to remove: no matching file is orphaned.");
             return;
         }
         if (session.json() && !yes) {
             throw new CliException(
-                    "Nothing was removed: with --json nobody is asked.",
-                    "Look at them without --remove first, then repeat it with --yes.");
+                    "Nothing was removed: --json cannot prompt for confirmation.",
+                    "Review the files without --remove, then run the command again with --yes.");
         }
         if (!session.json()) {
             print(session, files);
@@ -124,7 +124,7 @@ final class VmDisksCommand implements Callable<Integer> {
         }
         if (!yes && !agreed(session, files.size())) {
             throw new CliException(
-                    "Nothing was removed.", "To remove them without a question: --yes");
+                    "Nothing was removed.", "To skip the confirmation, use --yes.");
         }
         var removed = ApiClient.MAPPER.createArrayNode();
         for (var file : files) {
@@ -151,8 +151,8 @@ final class VmDisksCommand implements Callable<Integer> {
     private static boolean agreed(Session session, int count) throws IOException {
         session.err()
                 .print(
-                        "Remove %s for good? [y/N] "
-                                .formatted(count == 1 ? "it" : "these " + count));
+                        "Permanently delete %s? [y/N] "
+                                .formatted(count == 1 ? "this file" : count + " files"));
         session.err().flush();
         var answer =
                 new BufferedReader(new InputStreamReader(System.in, Charset.defaultCharset()))

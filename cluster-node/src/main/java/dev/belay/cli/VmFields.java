@@ -24,7 +24,7 @@ final class VmFields {
         ObjectNode vm = answer.deepCopy();
         for (var disk : vm.path("disks")) {
             if (disk.path("sizeMiB").asInt() == 0 && disk instanceof ObjectNode fields) {
-                fields.put("sizeMiB", "as its file");
+                fields.put("sizeMiB", "same as file");
             }
         }
         var placement = vm.path("placement");

@@ -22,7 +22,7 @@ record VmReplacement(Session session, String name) {
                 throw new CliException(
                         "The VM '%s' is still being deleted, so the backup was not restored."
                                 .formatted(name),
-                        "See why with belay vm show %s, then repeat this command.".formatted(name));
+                        "Check belay vm show %s for the cause, then run this command again.".formatted(name));
             }
             Thread.sleep(POLL);
         }
@@ -32,7 +32,7 @@ record VmReplacement(Session session, String name) {
             throw new CliException(
                     "The VM '%s' was deleted, but restoring it failed: %s"
                             .formatted(name, e.getMessage()),
-                    "Repeat this command. The old disks are still there: belay vm disks " + name);
+                    "Run this command again. The old disks were kept: belay vm disks " + name);
         }
     }
 }

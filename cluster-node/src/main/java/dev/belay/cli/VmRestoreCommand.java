@@ -21,8 +21,8 @@ import picocli.CommandLine.ParentCommand;
 @Command(
         name = "restore",
         description = {
-            "Verify a backup and create a VM from it",
-            "If the VM still exists, use --replace to put it back, or --as for a second VM."
+            "Verify a backup and restore a VM from it.",
+            "If the VM still exists, use --replace to roll it back, or --as to create a second VM."
         },
         mixinStandardHelpOptions = true)
 final class VmRestoreCommand implements Callable<Integer> {
@@ -31,8 +31,8 @@ final class VmRestoreCommand implements Callable<Integer> {
     private VmCommand vm;
 
     @Parameters(
-            paramLabel = "<folder>",
-            description = "The backup; it must have this path here and on the VM's servers")
+            paramLabel = "<directory>",
+            description = "Backup directory. The path must be the same on this machine and on the VM's servers")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Path folder;
 
@@ -40,7 +40,7 @@ final class VmRestoreCommand implements Callable<Integer> {
             names = "--as",
             paramLabel = "<name>",
             description =
-                    "The new VM's name; it also gets new MAC addresses. Default: the old name")
+                    "Restore under this name, with new MAC addresses. Default: the original name")
     private Optional<String> as = Optional.empty();
 
     @Option(
@@ -52,7 +52,7 @@ final class VmRestoreCommand implements Callable<Integer> {
     @Option(
             names = "--replace",
             description =
-                    "Power off and replace the VM of that name. Its disks are kept: belay vm disks")
+                    "Power off and replace the existing VM. Its disks are kept (see belay vm disks)")
     private boolean replace;
 
     @Option(
@@ -65,7 +65,7 @@ final class VmRestoreCommand implements Callable<Integer> {
     @Option(
             names = "--no-start",
             description =
-                    "Leave it stopped: the guest may have the same IP address as the original")
+                    "Do not start the VM, for example to avoid an IP address conflict with the original")
     private boolean noStart;
 
     @Mixin private final VmCommand.Waiting waiting = new VmCommand.Waiting();
@@ -80,7 +80,7 @@ final class VmRestoreCommand implements Callable<Integer> {
         if (!backup.isBackup()) {
             throw new CliException(
                     "There is no backup in %s: it has no vm.json.".formatted(folder),
-                    "Name the directory of one backup, like /backup/web-20261223-031500.");
+                    "Specify the directory of a single backup, such as /backup/web-20261223-031500.");
         }
         // Before the verification, which may take long.
         var name =
@@ -114,7 +114,7 @@ final class VmRestoreCommand implements Callable<Integer> {
         if (noStart) {
             session.err()
                     .println(
-                            "Keep the backup until %s has started once: its disks are copied then."
+                            "Keep the backup until %s has started, because its disks are copied on first start."
                                     .formatted(name));
         }
         VmCommand.tell(
@@ -131,7 +131,7 @@ final class VmRestoreCommand implements Callable<Integer> {
         var origin = backup.origin().map(BackupManifest.Origin::clusterId);
         if (own.isPresent() && origin.isPresent() && !own.equals(origin)) {
             throw new CliException(
-                    "Another cluster (%s) made this backup, so it may be of a different VM. This cluster is %s. Nothing was changed."
+                    "This backup is from another cluster (%s), so it may belong to a different VM. This cluster is %s. Nothing was changed."
                             .formatted(origin.get(), own.get()),
                     "If it is the right backup, restore it with --as <name>, or first run: belay vm delete %s --force"
                             .formatted(name));
@@ -146,7 +146,7 @@ final class VmRestoreCommand implements Callable<Integer> {
             case UNVERIFIABLE ->
                     session.err()
                             .println(
-                                    "WARNING: This backup has no checksums, so damage cannot be detected. Belay 0.2.0 wrote none.");
+                                    "WARNING: This backup has no checksums, so damage cannot be detected. Belay 0.2.0 did not write checksums.");
             case DAMAGED ->
                     throw new CliException(
                             "The backup is damaged: %s. Nothing was changed."
@@ -172,7 +172,7 @@ final class VmRestoreCommand implements Callable<Integer> {
                 var answer = create(session, path, spec);
                 session.err()
                         .println(
-                                "WARNING: Its CD drives are empty now. "
+                                "WARNING: The VM was restored with empty CD drives. "
                                         + String.valueOf(e.getMessage())
                                                 .replace(" Nothing was changed.", ""));
                 return answer;
@@ -190,7 +190,7 @@ final class VmRestoreCommand implements Callable<Integer> {
                     && disk.path("path").isTextual()) {
                 var image = disk.path("path").asText();
                 return new CliException(
-                        "The disk '%s' is not in the backup: it starts from the image '%s', which this cluster does not have. Nothing was changed."
+                        "The disk '%s' is not in the backup. It is based on the image '%s', which this cluster does not have. Nothing was changed."
                                 .formatted(disk.path("name").asText(), image),
                         "Add the image: belay image add <file> --as %s. Or %s"
                                 .formatted(image, edit));
@@ -209,14 +209,14 @@ final class VmRestoreCommand implements Callable<Integer> {
                 "This cluster cannot create the VM described in %s: %s"
                         .formatted(file.orElse(original), refusal.getMessage()),
                 refusal.code().equals("no-server-fits")
-                        ? "Provide what is missing on a server. Or " + edit
-                        : "Update Belay if a newer Belay made the backup. Otherwise " + edit);
+                        ? "Add the missing resources to a server. Or " + edit
+                        : "If the backup is from a newer version, update Belay. Otherwise " + edit);
     }
 
     private static CliException nameTaken(String name) {
         return new CliException(
-                "The VM '%s' exists. Nothing was changed.".formatted(name),
-                "Add --replace to put it back to this backup, or --as <name> to restore a second VM.");
+                "The VM '%s' already exists. Nothing was changed.".formatted(name),
+                "Add --replace to roll it back to this backup, or --as <name> to restore a second VM.");
     }
 
     /** Returns whether any drive had a medium. */
@@ -232,7 +232,7 @@ final class VmRestoreCommand implements Callable<Integer> {
     }
 
     private static ObjectNode read(Path edited) {
-        var hint = "Name an edited copy of the backup's vm.json.";
+        var hint = "Specify an edited copy of the backup's vm.json.";
         try {
             if (ApiClient.MAPPER.readTree(edited.toFile()) instanceof ObjectNode spec) {
                 return spec;

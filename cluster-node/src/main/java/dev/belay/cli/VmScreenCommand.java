@@ -17,8 +17,8 @@ import picocli.CommandLine.ParentCommand;
 @Command(
         name = "screen",
         description = {
-            "Show a VM's screen to a VNC viewer on this machine, until Ctrl-C",
-            "After a failover the viewer only has to connect again."
+            "Forward a VM's screen to a local VNC port. Press Ctrl-C to stop.",
+            "After a failover, reconnect the VNC viewer."
         },
         mixinStandardHelpOptions = true)
 final class VmScreenCommand implements Callable<Integer> {
@@ -28,7 +28,7 @@ final class VmScreenCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private VmCommand vm;
 
-    @Parameters(paramLabel = "<name>", description = "The VM's name")
+    @Parameters(paramLabel = "<name>", description = "VM name")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private String name;
 
@@ -36,7 +36,7 @@ final class VmScreenCommand implements Callable<Integer> {
             names = "--port",
             paramLabel = "<port>",
             defaultValue = "5901",
-            description = "Where the viewer connects, at 127.0.0.1; default: ${DEFAULT-VALUE}")
+            description = "Port to listen on at 127.0.0.1. Default: ${DEFAULT-VALUE}")
     private int port;
 
     @Override
@@ -52,7 +52,7 @@ final class VmScreenCommand implements Callable<Integer> {
             try (var viewers = listen()) {
                 session.out()
                         .println(
-                                "The screen of %s is at 127.0.0.1:%d for any VNC viewer, until Ctrl-C."
+                                "VNC for VM %s listening on 127.0.0.1:%d (press Ctrl-C to stop)."
                                         .formatted(name, viewers.getLocalPort()));
                 session.out().flush();
                 while (true) {
@@ -68,8 +68,8 @@ final class VmScreenCommand implements Callable<Integer> {
             return new ServerSocket(port, MOST_WAITING, InetAddress.getLoopbackAddress());
         } catch (BindException | IllegalArgumentException e) {
             throw new CliException(
-                    "Nobody can listen at port %d here: %s.".formatted(port, e.getMessage()),
-                    "Name a free one with --port.");
+                    "Cannot listen on port %d: %s.".formatted(port, e.getMessage()),
+                    "Choose a free port with --port.");
         }
     }
 
@@ -78,7 +78,7 @@ final class VmScreenCommand implements Callable<Integer> {
             GuestTalk.hold(
                     session.client(), path, viewer.getInputStream(), viewer.getOutputStream());
         } catch (IOException | CliException e) {
-            session.err().println("A viewer got no screen: " + e.getMessage());
+            session.err().println("VNC connection failed: " + e.getMessage());
             session.err().flush();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -10,21 +10,21 @@ import picocli.CommandLine.ParentCommand;
 /** {@code belay vm screenshot}. */
 @Command(
         name = "screenshot",
-        description = "Save a picture of what a VM's screen shows now",
+        description = "Save a screenshot of a VM.",
         mixinStandardHelpOptions = true)
 final class VmScreenshotCommand implements Callable<Integer> {
     @ParentCommand
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private VmCommand vm;
 
-    @Parameters(index = "0", paramLabel = "<name>", description = "The VM's name")
+    @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private String name;
 
     @Parameters(
             index = "1",
             paramLabel = "<file>",
-            description = "Where it goes, as a PNG image; an older file is written over")
+            description = "Output file (PNG). Overwritten if it exists")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Path file;
 
@@ -32,7 +32,7 @@ final class VmScreenshotCommand implements Callable<Integer> {
     public Integer call() {
         return vm.target.run(session -> {
             Files.write(file, session.client().bytes(VmCommand.path(name) + "/screenshot"));
-            session.out().println("The screen of %s is in %s.".formatted(name, file));
+            session.out().println("Screenshot of VM %s saved to %s.".formatted(name, file));
         });
     }
 }

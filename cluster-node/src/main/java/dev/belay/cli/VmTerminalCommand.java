@@ -13,8 +13,8 @@ import picocli.CommandLine.ParentCommand;
 @Command(
         name = "terminal",
         description = {
-            "Read and type at a VM's serial console, until Ctrl-]",
-            "What it wrote before: belay vm logs."
+            "Attach to a VM's serial console. Press Ctrl-] to detach.",
+            "For earlier output, use belay vm logs."
         },
         mixinStandardHelpOptions = true)
 final class VmTerminalCommand implements Callable<Integer> {
@@ -25,7 +25,7 @@ final class VmTerminalCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private VmCommand vm;
 
-    @Parameters(paramLabel = "<name>", description = "The VM's name")
+    @Parameters(paramLabel = "<name>", description = "VM name")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private String name;
 
@@ -33,7 +33,7 @@ final class VmTerminalCommand implements Callable<Integer> {
     public Integer call() {
         return vm.target.run(session -> {
             session.err()
-                    .println("You are at the console of %s; Ctrl-] ends that.".formatted(name));
+                    .println("Attaching to the serial console of %s. Press Ctrl-] to detach.".formatted(name));
             session.err().flush();
             var before = terminal("-g").strip();
             if (!before.isEmpty()) {
@@ -54,7 +54,7 @@ final class VmTerminalCommand implements Callable<Integer> {
             }
             session.err().println();
             if (!why.isEmpty()) {
-                throw new CliException(why, "After a failover, enter the command again.");
+                throw new CliException(why, "After a failover, run this command again to reconnect.");
             }
         });
     }

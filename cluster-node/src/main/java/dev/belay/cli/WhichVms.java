@@ -9,12 +9,12 @@ import picocli.CommandLine.Parameters;
 
 /** The VMs that a command is for. */
 final class WhichVms {
-    @Parameters(paramLabel = "<name>", arity = "0..*", description = "The VMs' names")
+    @Parameters(paramLabel = "<name>", arity = "0..*", description = "VM names")
     private List<String> names = List.of();
 
     @Option(
             names = "--all",
-            description = "All VMs of the cluster, also those that were off before")
+            description = "All VMs in the cluster, including any that were already stopped")
     private boolean all;
 
     interface Request {
@@ -55,7 +55,7 @@ final class WhichVms {
     private List<String> wanted(Session session) throws InterruptedException {
         if (all != names.isEmpty()) {
             throw new CliException(
-                    "Expected the names of VMs, or --all.", "Which there are: belay vm list");
+                    "Specify either VM names or --all.", "See: belay vm list");
         }
         if (!all) {
             return names;

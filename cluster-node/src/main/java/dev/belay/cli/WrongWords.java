@@ -36,7 +36,7 @@ final class WrongWords implements IParameterExceptionHandler {
                     new Meant(
                             "vm",
                             "rename",
-                            "A VM keeps its name, but a new one can go on with its disks: belay vm stop <old> --wait; belay vm delete <old>; belay vm create <file> --with-disks-of <old>"),
+                            "To rename a VM, recreate it with the same disks: belay vm stop <old> --wait; belay vm delete <old>; belay vm create <file> --with-disks-of <old>"),
                     new Meant("vm", "history reports", "failovers <name>"),
                     new Meant("vm", "level ha replicate", "protect <name> --level <level>"),
                     new Meant("vm", "restart", "reboot <name>"),
@@ -44,7 +44,7 @@ final class WrongWords implements IParameterExceptionHandler {
                     new Meant(
                             "vm",
                             "migrate move relocate evacuate",
-                            "VMs leave a server with: belay server maintenance <server>; one in lockstep goes to its second server with: belay vm switchover <name>"),
+                            "To live-migrate a VM: belay vm move <name> <server>. To evacuate a server: belay server maintenance <server>. To switch a lockstep VM to its secondary: belay vm switchover <name>"),
                     new Meant("server", "ls ps all status", "list"),
                     new Meant("server", "info get describe inspect", "show <name>"),
                     new Meant(
@@ -54,7 +54,7 @@ final class WrongWords implements IParameterExceptionHandler {
                     new Meant(
                             "server",
                             "fence off dead",
-                            "Look at the machine itself first. If it is certainly off: belay server confirm-off --help"));
+                            "Check the machine itself first. If you are sure that it is powered off, see: belay server confirm-off --help"));
 
     @Override
     public int handleParseException(ParameterException wrong, String[] words) {
@@ -63,7 +63,7 @@ final class WrongWords implements IParameterExceptionHandler {
         var name = line.getCommandSpec().qualifiedName();
         if (wrong instanceof UnmatchedArgumentException unmatched && isCommand(unmatched)) {
             var word = unmatched.getUnmatched().getFirst();
-            err.println("belay: There is no command '%s %s'.".formatted(name, word));
+            err.println("belay: Unknown command '%s %s'.".formatted(name, word));
             err.println("       " + remedy(line, word));
         } else {
             err.println("belay: " + wrong.getMessage());
@@ -96,7 +96,7 @@ final class WrongWords implements IParameterExceptionHandler {
                 .or(() -> Spelling.nearest(word, line.getSubcommands().keySet()))
                 .map(how ->
                         how.contains("belay ") ? how : "Did you mean: %s %s".formatted(name, how))
-                .orElseGet(() -> "There are: " + String.join(", ", line.getSubcommands().keySet()));
+                .orElseGet(() -> "Available commands: " + String.join(", ", line.getSubcommands().keySet()));
     }
 
     private static Optional<String> meant(CommandLine line, String word) {

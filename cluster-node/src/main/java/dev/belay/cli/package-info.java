@@ -1,7 +1,4 @@
-/**
- * The command line: a client of the API like any other. It knows nothing that the API does not
- * tell.
- */
+/** The command-line interface. It is an ordinary API client with no other view of the cluster. */
 @NullMarked
 package dev.belay.cli;
 
