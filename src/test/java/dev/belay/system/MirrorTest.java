@@ -161,7 +161,7 @@ class MirrorTest {
                 .untilAsserted(() ->
                         assertThat(cluster.lab().log(first))
                                 .content()
-                                .containsPattern(VM + " was in \\S+ and is gone"));
+                                .containsPattern(VM + " is missing from \\S+"));
         assertThat(guest.lines()).isEqualTo(lines);
     }
 

@@ -68,13 +68,13 @@ class MissingQemuTest {
                                 .withDisk(TestVm.Disk.MIRRORED)
                                 .withAwait(Cluster.PATIENCE);
                 var guest = new Guest(cluster.lab().vm(vm).address());
-                awaitExplanation("lockstep was not proven on bravo's QEMU");
-                awaitExplanation("has a copy of its disks, which gets every write");
+                awaitExplanation("self-test failed on bravo");
+                awaitExplanation("mirrored to server");
                 await().atMost(Cluster.PATIENCE)
                         .ignoreExceptions()
                         .untilAsserted(() ->
                                 assertThat(cluster.node("bravo").path("explanation").asText())
-                                        .contains("No VM runs in lockstep there", "not proven"));
+                                        .contains("Lockstep is unavailable", "self-test failed"));
                 cluster.awaitAnswer(guest);
                 cluster.awaitOneCopy("single");
                 cluster.delete("single");

@@ -81,7 +81,7 @@ class AdoptionTest {
             assertThat(status(found, "good").running()).isFalse();
             assertThat(status(found, "bad").running()).isTrue();
             assertThat(status(found, "bad").detail())
-                    .contains("cannot be cleared away")
+                    .contains("cleanup failed")
                     .contains(stuck.toString());
             assertThat(hypervisor.replicas().running())
                     .extracting(ReplicaStatus::right)

@@ -32,12 +32,12 @@ class FileTroubleTest {
     @Test
     void theCauseIsNamed() throws IOException {
         assertThat(told(image)).isEqualTo("nothing");
-        assertThat(told(folder)).contains("is a folder");
-        assertThat(told(folder.resolve("db.qcow2"))).endsWith("db.qcow2 is not on this server.");
+        assertThat(told(folder)).contains("is a directory");
+        assertThat(told(folder.resolve("db.qcow2"))).endsWith("db.qcow2 does not exist on this server.");
         assertThat(told(Path.of(image + " ")))
-                .contains("web.qcow2 ' is not on this server", "without the blank at its end");
+                .contains("web.qcow2 ' does not exist", "trailing space");
         var link = Files.createSymbolicLink(folder.resolve("link"), Path.of("/srv/none"));
-        assertThat(told(link)).contains("is a link to /srv/none, which is not on this server");
+        assertThat(told(link)).contains("symlink to /srv/none");
     }
 
     /** Whoever opened a pipe would wait for ever; a disk is as good as a file. */
@@ -48,14 +48,14 @@ class FileTroubleTest {
         assertThat(made.ok()).as(made.complaint()).isTrue();
 
         assertThat(told(pipe)).contains("is a pipe");
-        assertThat(told(Path.of("/dev/null"))).contains("is a pipe or the like");
+        assertThat(told(Path.of("/dev/null"))).contains("special file");
     }
 
     /** A shell passes such a name for what a command writes. Here it is a file of the node. */
     @Test
     void aFileThatAnotherProgramHasOpenIsNotTakenForOneOfThisNode() {
-        assertThat(told(Path.of("/dev/fd/0"))).contains("Write what you mean into a file");
-        assertThat(told(Path.of("/proc/self/fd/0"))).contains("Write what you mean into a file");
+        assertThat(told(Path.of("/dev/fd/0"))).contains("per-process path");
+        assertThat(told(Path.of("/proc/self/fd/0"))).contains("per-process path");
     }
 
     @Test
@@ -63,6 +63,6 @@ class FileTroubleTest {
         Files.setPosixFilePermissions(image, PosixFilePermissions.fromString("-w-------"));
         assumeThat(Files.isReadable(image)).as("root reads everything").isFalse();
 
-        assertThat(told(image)).contains("its mode is -w-------", "chmod a+r " + image);
+        assertThat(told(image)).contains("mode -w-------", "chmod a+r " + image);
     }
 }

@@ -15,7 +15,7 @@ class InstallationTest {
     @Test
     void aFolderForDisksThatCannotBeMadeIsAProblem() throws IOException {
         var settings = NoQemu.in(dir, Optional.empty());
-        var complaint = "The folder " + settings.disksDir() + " cannot be written to by this node.";
+        var complaint = "The directory " + settings.disksDir() + " is not writable by this node.";
         assertThat(new Installation(settings).lacks())
                 .extracting(Installation.Lack::fact)
                 .doesNotContain(complaint);

@@ -46,11 +46,11 @@ class InstalledQemuTest {
         await().atMost(Duration.ofSeconds(60))
                 .until(() -> installed.now().flatMap(Qemu::unproven).isPresent());
         assertThat(installed.now().flatMap(Qemu::unproven).orElseThrow())
-                .contains("the QEMU 11.1.3 that it had is gone", "does not tell a version");
+                .contains("11.1.3 is no longer available", "--version");
 
         Files.delete(dir.resolve("qemu"));
         assertThat(installed.now().flatMap(Qemu::unproven).orElseThrow())
-                .contains("is gone: there is no");
+                .contains("cannot find");
     }
 
     @Test
@@ -66,11 +66,11 @@ class InstalledQemuTest {
     void aGuestOnAnotherMachineOrCpuThanASecondOneIsNoticed() {
         assertThat(InstalledQemu.otherMachine(LINE, MACHINE, "EPYC")).isEmpty();
         assertThat(InstalledQemu.otherMachine(LINE, "pc-q35-11.1,accel=kvm", "EPYC").orElseThrow())
-                .contains(MACHINE + " still", "belay.qemu.machine", "pc-q35-11.1,accel=kvm");
+                .contains(MACHINE + " but", "belay.qemu.machine", "pc-q35-11.1,accel=kvm");
         assertThat(InstalledQemu.otherMachine(LINE, "pc-i440fx-11.1,accel=tcg", "EPYC"))
                 .isPresent();
         assertThat(InstalledQemu.otherMachine(LINE, MACHINE, "").orElseThrow())
-                .contains("the CPU 'EPYC' still", "belay.qemu.cpu is ''");
+                .contains("CPU model 'EPYC'", "belay.qemu.cpu is now ''");
         assertThat(InstalledQemu.otherMachine(LINE.subList(0, 3), MACHINE, "")).isEmpty();
     }
 }

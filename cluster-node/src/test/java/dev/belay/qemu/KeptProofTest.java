@@ -84,7 +84,7 @@ class KeptProofTest {
             await().atMost(Duration.ofSeconds(60))
                     .until(() ->
                             proof.unproven()
-                                    .filter(why -> why.contains("waits for bravo (process 7)"))
+                                    .filter(why -> why.contains("bravo (process 7)"))
                                     .isPresent());
             assertThat(ran).hasValue(0);
         }

@@ -84,7 +84,7 @@ class LockstepProofTest {
         await().atMost(Duration.ofMinutes(3))
                 .until(() ->
                         proof.unproven()
-                                .filter(why -> why.contains("is being tried out"))
+                                .filter(why -> why.contains("self-test is running"))
                                 .isEmpty());
     }
 
@@ -122,7 +122,7 @@ class LockstepProofTest {
         // Another build is another thing to prove.
         var other = proof(settings(script("")));
         other.seek();
-        assertThat(other.unproven().orElseThrow()).contains("is being tried out on alpha's QEMU");
+        assertThat(other.unproven().orElseThrow()).contains("self-test is running on alpha");
         proven(other);
     }
 
@@ -136,7 +136,7 @@ class LockstepProofTest {
         proof.seek();
         sought(proof);
         assertThat(proof.unproven().orElseThrow())
-                .startsWith("lockstep was not proven on alpha's QEMU ")
-                .contains("starting the second QEMU", "no COLO in this build");
+                .startsWith("the lockstep self-test failed on alpha ")
+                .contains("starting the secondary", "no COLO in this build");
     }
 }

@@ -64,7 +64,7 @@ class PairsTest {
         var found = half(8);
 
         assertThatThrownBy(() -> raises.endRaiseOnce(found))
-                .hasMessageContaining("does not answer");
+                .hasMessageContaining("not responding");
     }
 
     /** What was found is over, and the replica is on its way into lockstep with another one. */
@@ -77,7 +77,7 @@ class PairsTest {
 
         assertThat(PairState.read(replica.files())).contains(again.state());
         assertThatThrownBy(() -> raises.endRaiseOnce(again))
-                .hasMessageContaining("does not answer");
+                .hasMessageContaining("not responding");
     }
 
     @Test

@@ -114,7 +114,7 @@ class QemuFoldersTest {
             there = Optional.of(unknown);
             assertThatThrownBy(() -> folders("11.2.0-c").like(ELSEWHERE))
                     .isInstanceOf(HypervisorException.class)
-                    .hasMessageContaining("this server does not have that build")
+                    .hasMessageContaining("no longer installed")
                     .hasMessageContaining("Stop and start");
         }
     }

@@ -168,7 +168,7 @@ class RealBorrowingTest {
                                             .hypervisor()
                                             .pairs()
                                             .raise(lab.right(1), lab.right(2), gone, (_, _) -> {})))
-                    .hasMessageContaining("could not follow its disks");
+                    .hasMessageContaining("could not be migrated to its mirror");
             disk.awaitMore(10);
 
             var begun = System.nanoTime();
@@ -178,7 +178,7 @@ class RealBorrowingTest {
                             .hypervisor()
                             .pairs()
                             .raise(lab.right(1), lab.right(2), expect(), (_, _) -> {}));
-            assertThatThrownBy(this::borrow).hasMessageContaining("was sent to");
+            assertThatThrownBy(this::borrow).hasMessageContaining("already been migrated");
             get(lab.b.hypervisor().pairs().goSolo(lab.right(2), lab.right(1)));
             System.out.printf("measured: moved %d ms%n", (System.nanoTime() - begun) / 1_000_000);
             get(

@@ -168,7 +168,7 @@ class RealComparisonTest {
                                                     lab.right(4),
                                                     at,
                                                     (_, _) -> holder.destroyForcibly())))
-                    .hasMessageContaining("could not be mirrored by");
+                    .hasMessageContaining("could not replicate");
             var qmp = lab.qmp(lab.b, 3);
             assertThat(qmp.nodes().keySet())
                     .filteredOn(node -> !node.startsWith("#"))

@@ -244,7 +244,7 @@ class RealMigrationTest {
         runs(DiskKind.SHARED);
         get(prepared(2));
         assertThatThrownBy(() -> get(lab.b.hypervisor().pairs().goSolo(lab.right(2), lab.right(1))))
-                .hasMessageContaining("it did not get all of its guest");
+                .hasMessageContaining("migration is incomplete");
         assertThat(lab.qmp(lab.b, 2).status()).isEqualTo("inmigrate");
     }
 

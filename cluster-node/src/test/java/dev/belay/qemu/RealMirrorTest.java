@@ -226,7 +226,7 @@ class RealMirrorTest {
             for (var other = 2; other <= 4; other++) {
                 var second = other;
                 assertThatThrownBy(() -> lab.raise(lab.a, 1, lab.b, second))
-                        .hasMessageContaining("could not be mirrored by");
+                        .hasMessageContaining("could not replicate");
                 disk.awaitMore(10);
                 assertPlain();
             }
@@ -270,7 +270,7 @@ class RealMirrorTest {
         try (var disk = new Chatter(lab.guestAddress(), 8)) {
             disk.awaitMore(5);
             assertThatThrownBy(() -> get(copyAnd(this::breakOwnDisk)))
-                    .hasMessageContaining("its own disk failed");
+                    .hasMessageContaining("local disk failed");
             assertThat(RealPairTest.await(lab.a, ReplicaEvent.DiskFailed.class).disk())
                     .isEqualTo("root");
         }
@@ -319,7 +319,7 @@ class RealMirrorTest {
                                             .hypervisor()
                                             .replicas()
                                             .start(lab.right(last + 1), lab.spec(), Past.RAN)))
-                    .hasMessageContaining("no whole copies");
+                    .hasMessageContaining("are incomplete");
             assertThat(mirror(lab.a, 1, lab.b, last + 2)).as("only changes").isFalse();
             disk.awaitMore(20);
             assertSameBytes();
@@ -354,7 +354,7 @@ class RealMirrorTest {
                                                 (_, _) -> holder.destroyForcibly())))
                 .isInstanceOfSatisfying(
                         HypervisorException.class, e -> assertThat(e.isUndone()).isTrue())
-                .hasMessageContaining("could not be mirrored by");
+                .hasMessageContaining("could not replicate");
     }
 
     /**

@@ -89,7 +89,7 @@ class RealPairOutputTest {
         get(lab.a.hypervisor().replicas().adopt());
 
         assertThat(RealPairTest.await(lab.a, ReplicaEvent.PartnerLost.class).reason())
-                .contains("an earlier process");
+                .contains("before the node restarted");
         assertThat(lab.answersIpv4(NEVER)).isFalse();
         get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
         await().atMost(SOON).until(() -> lab.answersIpv4(SOON));

@@ -239,7 +239,7 @@ class RealPairTest {
                         .isInstanceOf(HypervisorException.class)
                         .satisfies(e ->
                                 System.out.println("measured: " + moment + ": " + e.getMessage()))
-                        .hasMessageContaining("It runs on as an ordinary VM");
+                        .hasMessageContaining("keeps running standalone");
                 report("failed raise", begun);
                 assertPlain(lab.a, 1);
                 disk.awaitMore(10);
@@ -291,7 +291,7 @@ class RealPairTest {
                                         .replicas()
                                         .start(lab.right(3), lab.spec(), Past.RAN)))
                 .isInstanceOf(HypervisorException.class)
-                .hasMessageContaining("no whole copies");
+                .hasMessageContaining("are incomplete");
         assertThat(seen).isCompletedExceptionally();
     }
 
@@ -370,7 +370,7 @@ class RealPairTest {
                                             .hypervisor()
                                             .pairs()
                                             .raise(lab.right(1), lab.right(2), at, (_, _) -> {})))
-                    .hasMessageContaining("is over");
+                    .hasMessageContaining("already ended");
         }
     }
 
@@ -630,7 +630,7 @@ class RealPairTest {
                             .hypervisor()
                             .replicas()
                             .stop(lab.right(2).vm(), lab.right(2).epoch(), StopMode.KILL));
-            assertThatThrownBy(() -> get(solo)).hasMessageContaining("newest bytes are kept");
+            assertThatThrownBy(() -> get(solo)).hasMessageContaining("writes are preserved");
         }
         lab.start(lab.b, 3);
         assertThat(lab.records()).isGreaterThanOrEqualTo(acknowledged);

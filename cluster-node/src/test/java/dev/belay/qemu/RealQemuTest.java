@@ -198,7 +198,7 @@ class RealQemuTest {
                                                 lab.spec("web", 1, List.of()),
                                                 Past.NONE)))
                 .isInstanceOf(HypervisorException.class)
-                .hasMessageContaining("too late");
+                .hasMessageContaining("superseded");
         assertThat(hypervisor().replicas().running()).hasSize(1);
     }
 
@@ -271,7 +271,7 @@ class RealQemuTest {
                                                 lab.spec("web", 1, List.of()),
                                                 Past.NONE)))
                 .isInstanceOf(HypervisorException.class)
-                .hasMessageContaining("no live lease");
+                .hasMessageContaining("no valid lease");
         assertThat(ReplicaFiles.all(lab.settings.runDir())).isEmpty();
     }
 

@@ -94,16 +94,16 @@ class RealServerImagesTest {
             open.setLength(open.length() / 2);
         }
 
-        assertThat(failure(file)).containsAnyOf("ends early", "cut off");
+        assertThat(failure(file)).contains("truncated");
         assertThat(names()).isEmpty();
     }
 
     @ParameterizedTest
     @CsvSource({
-        "overlay.qcow2, is built on another file",
+        "overlay.qcow2, depends on another file",
         "packed.gz, gunzip",
         "empty.raw, is empty",
-        "missing.raw, is not on this server",
+        "missing.raw, does not exist",
     })
     void whatCannotBecomeOneIsRefusedWithARemedy(String name, String why) throws IOException {
         var base = convert("raw").toString();
@@ -158,17 +158,17 @@ class RealServerImagesTest {
         var folder = Files.createDirectory(dir.resolve("bravo"));
         var other = new ServerImages(QemuLab.settings(folder, "bravo", "BELAY_QEMU"));
         assertThat(other.keep(cluster, Set::of)).containsExactly(image);
-        assertThat(other.lacking()).containsEntry(image.reference(), "it has not come yet");
+        assertThat(other.lacking()).containsEntry(image.reference(), "not transferred yet");
 
         assertThatThrownBy(() ->
                         other.take(
                                 image,
                                 new ByteArrayInputStream(Arrays.copyOf(bytes, bytes.length / 2))))
-                .hasMessageContaining("is not the image");
+                .hasMessageContaining("does not match");
         var wrong = bytes.clone();
         wrong[wrong.length / 2]++;
         assertThatThrownBy(() -> other.take(image, new ByteArrayInputStream(wrong)))
-                .hasMessageContaining("is not the image");
+                .hasMessageContaining("does not match");
         assertThat(other.keep(cluster, Set::of)).containsExactly(image);
         assertThat(dir.resolve("bravo/data/images")).isEmptyDirectory();
 

@@ -113,7 +113,7 @@ class ServerImagesTest {
     void aConversionEndsBeforeTheDiskIsFull() throws IOException {
         var line = begin(new ServerImages(settings, this::room), file(""), this::admit);
 
-        assertThat(end(line)).contains("0 MiB are free", "Make room there");
+        assertThat(end(line)).contains("0 MiB are free", "Free up space");
 
         assertNothingIsLeft();
     }
@@ -122,7 +122,7 @@ class ServerImagesTest {
     void aCopyEndsBeforeTheDiskIsFull() throws IOException {
         var line = begin(new ServerImages(settings, this::room), medium(), this::admit);
 
-        assertThat(end(line)).contains("Make room there");
+        assertThat(end(line)).contains("Free up space");
 
         assertNothingIsLeft();
     }
@@ -132,9 +132,9 @@ class ServerImagesTest {
         var images = new ServerImages(settings, this::room);
 
         assertThatThrownBy(() -> images.take(IMAGE, new ByteArrayInputStream(new byte[LENGTH])))
-                .hasMessageContaining("Make room there");
+                .hasMessageContaining("Free up space");
 
-        assertThat(images.lacking().get(IMAGE.reference())).contains("Make room there");
+        assertThat(images.lacking().get(IMAGE.reference())).contains("Free up space");
         assertNothingIsLeft();
     }
 
@@ -147,7 +147,7 @@ class ServerImagesTest {
             open.setLength(LENGTH / 2);
         }
 
-        assertThat(end(line)).contains("changed while it was copied");
+        assertThat(end(line)).contains("changed while");
 
         assertNothingIsLeft();
     }

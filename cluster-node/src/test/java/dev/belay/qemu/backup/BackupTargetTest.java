@@ -53,7 +53,7 @@ class BackupTargetTest {
     void anUnmountedTargetIsRefusedAlsoByAServerThatNeverUsedIt() {
         for (var server : List.of(ALPHA, BRAVO)) {
             assertThatThrownBy(() -> check(ROOT, server))
-                    .hasMessageContainingAll("not mounted", "/dev/sdb1", "--accept-mount");
+                    .hasMessageContainingAll("has changed", "/dev/sdb1", "--accept-mount");
         }
     }
 

@@ -93,7 +93,7 @@ class EarlierClusterTest {
                 .hasSize(1)
                 .first()
                 .asString()
-                .contains(aside(1) + "/root.raw", "not the whole disk");
+                .contains(aside(1) + "/root.raw", "(incomplete)");
     }
 
     @Test

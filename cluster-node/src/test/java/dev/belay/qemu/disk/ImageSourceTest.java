@@ -49,7 +49,7 @@ class ImageSourceTest {
 
         assertThatThrownBy(() -> look("db.raw"))
                 .isInstanceOf(HypervisorException.class)
-                .hasMessageContaining("may be the disk of another VM");
+                .hasMessageContaining("another VM's disk");
     }
 
     @Test

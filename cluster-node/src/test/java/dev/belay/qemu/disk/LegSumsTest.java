@@ -115,7 +115,7 @@ class LegSumsTest {
     void disksOfDifferentSizesAreNotCompared() throws IOException {
         var one = sums(leg("one", SIZE));
         var other = sums(leg("other", SIZE + 512));
-        assertThatThrownBy(() -> one.differing(other, MOST)).hasMessageContaining("same size");
+        assertThatThrownBy(() -> one.differing(other, MOST)).hasMessageContaining("sizes differ");
         assertThatThrownBy(() -> new LegSums(SIZE, new byte[LegSums.LENGTH]))
                 .hasMessageContaining("hashes for a disk");
     }

@@ -60,7 +60,7 @@ class RealImageCheckTest {
         medium.putInt(0x8000 + 80, DATA / 2048).putShort(0x8000 + 128, (short) 2048);
 
         assertThat(inDrive(medium.array())).isEmpty();
-        assertThat(inDrive(Arrays.copyOf(medium.array(), DATA / 2))).contains("'cd'", "ends early");
+        assertThat(inDrive(Arrays.copyOf(medium.array(), DATA / 2))).contains("'cd'", "truncated");
         assertThat(inDrive(new byte[0])).contains("is empty");
         assertThat(inDrive(new byte[] {0x1f, (byte) 0x8b, 8})).contains("gunzip");
         assertThat(inDrive("<html>404".getBytes(StandardCharsets.UTF_8))).contains("a web page");
@@ -79,9 +79,9 @@ class RealImageCheckTest {
         "qcow2, cloud.qcow2, SHARED,    qcow2",
         "raw,   disk.img,    SHARED,    raw",
         "raw,   disk.dat,    LOCAL,     raw",
-        "qcow2, disk.img,    SHARED,    a guest wrote that",
-        "qcow2, disk.raw,    MIRRORED,  a guest wrote that",
-        "raw,   disk.qcow2,  MIRRORED,  no qcow2 image",
+        "qcow2, disk.img,    SHARED,    looks like a qcow2",
+        "qcow2, disk.raw,    MIRRORED,  looks like a qcow2",
+        "raw,   disk.qcow2,  MIRRORED,  not a qcow2 image",
         "vmdk,  disk.vmdk,   MIRRORED,  qemu-img convert -f vmdk",
         "vhdx,  disk.img,    MIRRORED,  qemu-img convert -f vhdx",
         "vdi,   disk.raw,    EPHEMERAL, qemu-img convert -f vdi",
@@ -118,7 +118,7 @@ class RealImageCheckTest {
         assertThat(images.problems(disk, top))
                 .singleElement()
                 .asString()
-                .contains("built on " + base + ", which is not on this server");
+                .contains("backing file " + base + ", which does not exist");
     }
 
     @Test
@@ -129,7 +129,7 @@ class RealImageCheckTest {
         assertThat(images.problems(disk(DiskKind.MIRRORED, image, "qcow2", 1), image))
                 .singleElement()
                 .asString()
-                .contains("has 2 MiB, and sizeMiB is 1");
+                .contains("2 MiB, but sizeMiB is 1");
     }
 
     /** As a download that broke off leaves it, or a copy that is under way. */
@@ -145,11 +145,11 @@ class RealImageCheckTest {
         for (long length : new long[] {whole - DATA / 10, whole / 2, 200}) {
             cut(image, length);
             assertThat(images.unready(disk, image))
-                    .hasValueSatisfying(why -> assertThat(why).contains(image, "ends early"));
+                    .hasValueSatisfying(why -> assertThat(why).contains(image, "truncated"));
         }
         assertThat(images.unready(disk(DiskKind.EPHEMERAL, child, "qcow2", 0), child))
                 .hasValueSatisfying(
-                        why -> assertThat(why).contains("is built on " + image, "ends early"));
+                        why -> assertThat(why).contains("backing file " + image, "truncated"));
     }
 
     @ParameterizedTest

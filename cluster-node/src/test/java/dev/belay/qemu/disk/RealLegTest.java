@@ -131,7 +131,7 @@ class RealLegTest {
         legs.filled(VM, EPOCH);
 
         assertThatThrownBy(() -> new LegFiles(settings).makeAnew(spec, EPOCH, Past.RAN, true))
-                .hasMessageContaining("comes too late");
+                .hasMessageContaining("is stale");
         assertThat(Files.readString(leg)).startsWith("newest");
         legs.makeReady(spec, EPOCH, Past.RAN);
 
@@ -340,7 +340,7 @@ class RealLegTest {
         ranWith(70, disk("a"));
         Files.delete(legs.paths().leg(VM, disk("a")));
         assertThatThrownBy(() -> legs.makeReady(spec(disk("a")), EPOCH.next(), Past.RAN))
-                .hasMessageContaining("is gone")
+                .hasMessageContaining("is missing from")
                 .hasMessageContaining("data/legs/web/a.raw");
         assertThat(legs.paths().leg(VM, disk("a"))).doesNotExist();
     }
@@ -368,7 +368,7 @@ class RealLegTest {
         try {
             assertThatThrownBy(() -> legs.makeReady(spec(disk), EPOCH, Past.NONE))
                     .hasMessageContaining("needs 4 MiB for a copy")
-                    .hasMessageContaining("make room");
+                    .hasMessageContaining("Free up space");
             assertThat(dir.resolve("data/legs/web").toFile().list())
                     .containsExactlyInAnyOrder("since.json", "mark.json");
         } finally {
@@ -390,15 +390,15 @@ class RealLegTest {
             assertThat(room.of(VM, large))
                     .isInstanceOf(LegRoom.None.class)
                     .asString()
-                    .contains("has 64 TiB", "files of 15.9 TiB at most");
+                    .contains("is 64 TiB", "file size of 15.9 TiB");
             assertThatThrownBy(() -> legs.makeReady(spec(large), EPOCH, Past.NONE))
-                    .hasMessageContaining("files of 15.9 TiB at most");
+                    .hasMessageContaining("file size of 15.9 TiB");
 
             var possible = new DiskSpec("a", DiskKind.MIRRORED, Optional.empty(), "raw", 1024);
             assertThat(room.of(VM, possible))
                     .isInstanceOf(LegRoom.Little.class)
                     .asString()
-                    .contains("may grow to 1 GiB");
+                    .contains("grow to 1 GiB");
             assertThat(room.of(VM, disk("b"))).isEqualTo(new LegRoom.Enough());
             assertThat(Files.list(Path.of(folder))).allMatch(file -> !file.toFile().isHidden());
         } finally {
@@ -499,7 +499,7 @@ class RealLegTest {
         legs.inUse(VM);
         Files.delete(legs.paths().leg(VM, DATA));
         assertThatThrownBy(() -> legs.makeReady(spec(ROOT, DATA), NEXT.next(), Past.RAN))
-                .hasMessageContaining("'b' of web was in");
+                .hasMessageContaining("'b' of web is missing");
     }
 
     @Test

@@ -43,7 +43,7 @@ class SetBackLegsTest {
                 .isInstanceOfSatisfying(
                         HypervisorException.class,
                         e -> assertThat(e.worthTryingElsewhere()).isTrue())
-                .hasMessageContaining("set back");
+                .hasMessageContaining("rolled back");
     }
 
     @Test
@@ -69,6 +69,6 @@ class SetBackLegsTest {
         var legacy = new Past.Legacy(VM, List.of(new Past.Span(Epoch.NONE, new Epoch(1))));
         var past = new Past(Epoch.NONE, true, List.of(), List.of(), List.of(), Optional.of(legacy));
         assertThatThrownBy(() -> legs.makeReady(spec, new Epoch(5), past))
-                .hasMessageContaining("set back");
+                .hasMessageContaining("rolled back");
     }
 }

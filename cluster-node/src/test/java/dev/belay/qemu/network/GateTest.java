@@ -57,7 +57,7 @@ class GateTest {
     void aMuteTapStaysMuteWhenItsServerStoodStill() {
         gate.mute(TAPS);
         gate.closeUntilGrant(TAPS);
-        assertThatThrownBy(this::opens).hasMessageContaining("could not be opened");
+        assertThatThrownBy(this::opens).hasMessageContaining("Timed out opening");
         gate.unmute(TAPS);
         assertThat(opens()).isTrue();
     }

@@ -94,10 +94,10 @@ class TapsTest {
     void whatIsNoBridgeIsNamed() {
         assertThatThrownBy(() -> Taps.join(TAP, "blytest-none"))
                 .isInstanceOf(HypervisorException.class)
-                .hasMessageContaining("could not join the bridge blytest-none");
+                .hasMessageContaining("attached to bridge blytest-none");
         assertThatThrownBy(() -> Taps.join(TAP, "lo"))
                 .isInstanceOf(HypervisorException.class)
-                .hasMessageContaining("the kernel refuses it");
+                .hasMessageContaining("kernel rejected");
     }
 
     @Test
@@ -110,7 +110,7 @@ class TapsTest {
         assertThat(device("master").toRealPath()).endsWithRaw(Path.of(ONE));
 
         Taps.delete(List.of(ONE));
-        assertThat(GuestCards.mend(List.of(TAP), cards).orElseThrow()).contains(ONE + " is gone");
+        assertThat(GuestCards.mend(List.of(TAP), cards).orElseThrow()).contains(ONE + " no longer exists");
     }
 
     /** Or the smallest of its ports would hold a bridge down. */

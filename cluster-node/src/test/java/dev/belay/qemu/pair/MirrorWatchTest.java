@@ -82,7 +82,7 @@ class MirrorWatchTest {
             taken.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
 
             assertThat(watch(taken.getLocalPort()))
-                    .containsExactly("connections to its storage daemon are refused");
+                    .containsExactly("its storage daemon is refusing connections");
         }
     }
 

@@ -175,7 +175,7 @@ class PairTextTest {
         assertThat(ColoSecondary.port("disconnected:tcp:[fd00::1]:4711,server=on")).isEqualTo(4711);
         assertThatThrownBy(() -> ColoSecondary.port(""))
                 .isInstanceOf(HypervisorException.class)
-                .hasMessageContaining("the port of a card's filter");
+                .hasMessageContaining("NIC filter's port");
     }
 
     @Test
@@ -185,13 +185,13 @@ class PairTextTest {
                 .singleElement()
                 .asString()
                 .contains("'root' is SHARED")
-                .contains("Make it MIRRORED");
+                .contains("MIRRORED");
         assertThat(SpecCheck.illegal(spec(ROOT))).isEmpty();
         var neither = new DiskSpec("root", DiskKind.MIRRORED, Optional.empty(), "raw", 0);
         assertThat(SpecCheck.illegal(spec(neither)))
                 .singleElement()
                 .asString()
-                .contains("neither an image nor a size");
+                .contains("an image or a size");
     }
 
     private static void begin(LegFiles legs, VmSpec spec) throws IOException {
@@ -222,7 +222,7 @@ class PairTextTest {
         assertThatThrownBy(() -> legs.makeReady(spec(ROOT), SECONDARY.epoch(), Past.RAN))
                 .isInstanceOf(HypervisorException.class)
                 .hasMessageContaining("root.active.e8.qcow2")
-                .hasMessageContaining("Bring the file back");
+                .hasMessageContaining("Restore the file");
     }
 
     @Test

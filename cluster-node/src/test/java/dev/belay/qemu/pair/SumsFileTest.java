@@ -69,10 +69,10 @@ class SumsFileTest {
             file.answer(68, sums);
             ask(69);
             assertThatThrownBy(() -> Answer.sums(read(), 69, SIZE))
-                    .hasMessageContaining("expected hashes");
+                    .hasMessageContaining("expected checksums");
             file.reading(SIZE, 0, 7);
             assertThatThrownBy(() -> Answer.sums(read(), 68, SIZE))
-                    .hasMessageContaining("expected hashes");
+                    .hasMessageContaining("expected checksums");
         }
     }
 
@@ -81,7 +81,7 @@ class SumsFileTest {
         try (var file = SumsFile.create(path(), SIZE)) {
             file.answer(68, sums);
             assertThatThrownBy(() -> Answer.sums(read(), 68, SIZE + 512))
-                    .hasMessageContaining("expected hashes");
+                    .hasMessageContaining("expected checksums");
         }
     }
 

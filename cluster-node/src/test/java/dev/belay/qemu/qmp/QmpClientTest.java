@@ -202,7 +202,7 @@ class QmpClientTest {
         var line = "x".repeat(QmpLines.LONGEST + 20_000);
         try (var _ = serve(GREETING, NEGOTIATION, AGREEMENT, "{\"raw\":\"" + line + "\"}");
                 var _ = connect()) {
-            assertThat(heard.closings.poll(30, TimeUnit.SECONDS)).contains("one is longer");
+            assertThat(heard.closings.poll(30, TimeUnit.SECONDS)).contains("line exceeds");
         }
     }
 
@@ -216,7 +216,7 @@ class QmpClientTest {
                                         heard,
                                         QmpTap.NONE)))
                 .isInstanceOf(QmpException.class)
-                .hasMessageContaining("nobody answers");
+                .hasMessageContaining("cannot connect");
     }
 
     @Test
@@ -230,7 +230,7 @@ class QmpClientTest {
                                             heard,
                                             QmpTap.NONE)))
                     .isInstanceOf(QmpException.class)
-                    .hasMessageContaining("hangs");
+                    .hasMessageContaining("is hung");
         }
         // It may only be paused: nobody has lost anything.
         assertThat(heard.closings).isEmpty();

@@ -57,8 +57,7 @@ class GuestTroubleTest {
     void aKernelThatPanickedSaysSoLast() throws IOException {
         says("x".repeat(100_000) + "\n" + PANIC);
 
-        assertThat(trouble.now())
-                .contains("its guest's kernel panicked and stands; its console said last: " + WHY);
+        assertThat(trouble.now().orElseThrow()).contains("halted").endsWith(": " + WHY);
     }
 
     @Test
@@ -88,9 +87,7 @@ class GuestTroubleTest {
         says(PANIC + "[    1.932] Rebooting in 1 seconds..\r\n");
         resets(1);
         says("booting\n");
-        assertThat(trouble.now())
-                .contains(
-                        "its guest restarts itself again and again; its console said last: " + WHY);
+        assertThat(trouble.now().orElseThrow()).contains("reboot loop").endsWith(": " + WHY);
 
         now.addAndGet(GuestTrouble.WITHIN.toNanos());
         assertThat(trouble.now()).as("it has not for a while").isEmpty();

@@ -82,7 +82,7 @@ class QuietGuestTest {
         agent.refusesToFreeze = true;
 
         assertThatThrownBy(() -> QuietGuest.of(replica, LONG, LONG))
-                .hasMessageContaining("it refuses");
+                .hasMessageContaining("request refused");
 
         Awaitility.await()
                 .atMost(PATIENCE)
@@ -96,7 +96,7 @@ class QuietGuestTest {
         agent.refusesToThaw = true;
 
         assertThatThrownBy(() -> QuietGuest.of(replica, LONG, LONG))
-                .hasMessageContaining("it refuses");
+                .hasMessageContaining("request refused");
 
         Awaitility.await().atMost(PATIENCE).until(() -> !replica.isQuiet());
     }

@@ -92,9 +92,9 @@ class BridgeViewTest {
                     .isPresent();
         }
         assertThat(view(Map.of(), "eth1", true).uplink("stp0").obstacle())
-                .hasValueSatisfying(why -> assertThat(why).contains("spanning tree"));
+                .hasValueSatisfying(why -> assertThat(why).contains("STP"));
         assertThat(view(Map.of(), "eth1", true).uplink("vlan0").obstacle())
-                .hasValueSatisfying(why -> assertThat(why).contains("VLANs"));
+                .hasValueSatisfying(why -> assertThat(why).contains("VLAN filtering"));
         assertThat(view(Map.of(), "eth1", true).uplink("gone").obstacle())
                 .isEqualTo(Optional.of("there is no bridge gone"));
     }
