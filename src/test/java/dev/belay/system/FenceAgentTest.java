@@ -30,7 +30,7 @@ class FenceAgentTest {
                 cluster.awaitNewer(VM, epoch, guest);
 
                 assertThat(report(cluster))
-                        .anyMatch(step -> step.contains("switched it off and confirmed that"));
+                        .anyMatch(step -> step.contains("powered the server off"));
                 assertThat(lab.processIds(before)).isEmpty();
                 lab.heal(before);
                 lab.start(before);
@@ -45,8 +45,8 @@ class FenceAgentTest {
         try (var lab = lab(Fence.HANGS)) {
             assertThat(reportOfAPowerCut(lab))
                     .anyMatch(step ->
-                            step.contains("its lease was waited out")
-                                    && step.contains("no fence agent had confirmed"));
+                            step.contains("lease expired")
+                                    && step.contains("before any fence agent"));
         }
     }
 
@@ -55,7 +55,7 @@ class FenceAgentTest {
         try (var lab = lab(Fence.MISSING)) {
             assertThat(reportOfAPowerCut(lab))
                     .anyMatch(step ->
-                            step.contains("its lease was waited out")
+                            step.contains("lease expired")
                                     && step.contains("no-such-agent could not be run"));
         }
     }
@@ -77,8 +77,8 @@ class FenceAgentTest {
 
             assertThat(report(cluster))
                     .anyMatch(step ->
-                            step.contains("nothing runs on " + before)
-                                    && step.contains("switched it off and confirmed that"));
+                            step.contains("fencing of " + before)
+                                    && step.contains("powered the server off"));
             // It was not: its own leash has stopped the other copy.
             assertThat(lab.processIds(before)).isNotEmpty();
             await().atMost(Cluster.PATIENCE)

@@ -68,12 +68,12 @@ class FirstDayTest {
         var printed = find("belay login (\\S+) (\\S+)", invitation);
         try (var browser = new Browser(Files.createDirectory(directory.resolve("browser")))) {
             browser.open(URI.create("https://" + printed.group(1)));
-            browser.click("This is my first time");
+            browser.click("Use an invitation code");
             browser.fill("invitation", printed.group(2));
             browser.fill("password", "correct horse");
             browser.click("Log in");
 
-            browser.awaitText("body", "ada", "web", "everything is protected");
+            browser.awaitText("body", "ada", "web", "running and protected");
             assertThat(browser.thrown()).isEmpty();
         }
     }

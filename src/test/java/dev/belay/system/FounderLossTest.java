@@ -44,7 +44,7 @@ class FounderLossTest {
                 .filter(node ->
                         LAB.lab().lastLogLines(node, 10_000).stream()
                                 .anyMatch(line ->
-                                        line.contains("member of the cluster, generation 2")))
+                                        line.contains("joined the cluster, generation 2")))
                 .findFirst();
     }
 

@@ -29,6 +29,6 @@ class GuideTest {
                         "alpha=192.0.2.1",
                         "bravo=192.0.2.2");
 
-        assertThat(shown).startsWith("Waiting for bravo, ").contains("belay vm create");
+        assertThat(shown).startsWith("Waiting for bravo (").contains("belay vm create");
     }
 }

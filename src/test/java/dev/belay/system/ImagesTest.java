@@ -54,7 +54,7 @@ class ImagesTest {
         awaitBooted();
         await().atMost(Cluster.PATIENCE)
                 .until(() -> cluster.vm("imaged").path("protection").asText().equals("PROTECTED"));
-        assertThat(call("DELETE", IMAGES + "/boot", "").detail()).contains("VM imaged names it");
+        assertThat(call("DELETE", IMAGES + "/boot", "").detail()).contains("in use by VM imaged");
 
         var server = cluster.server("imaged");
         LAB.lab().kill(server);

@@ -23,11 +23,11 @@ class JoinTest {
 
         MEMBER.matcher(said).results().forEach(took -> System.err.println(took.group()));
         assertThat(said)
-                .contains("You are ada, viewer, on this machine for 30 days.")
+                .contains("as ada, viewer", "for 30 days")
                 .contains("a stranger gets 401")
                 .containsPattern("server alpha +Asked .* by root from 127.0.0.1")
-                .contains("alpha alone has a vote")
-                .contains("witness has to go on voting while alpha is missing")
+                .contains("alpha is the only voting node")
+                .contains("witness is needed for quorum while alpha")
                 .endsWith("bravo votes alone");
         assertThat(MEMBER.matcher(said).results()).as("machines that joined").hasSize(3);
     }

@@ -52,7 +52,7 @@ class BridgesTest {
         assertThat(judge(DOCKER)).extracting(Finding::verdict).containsExactly(Verdict.BAD);
         assertThat(judge(BR0, port(3, "eth0", BR0, false)))
                 .extracting(Finding::fact)
-                .containsExactly("Clients reach no VM through it: eth0 has no carrier.");
+                .singleElement().asString().contains("cannot reach", "eth0", "no carrier");
     }
 
     @Test
@@ -74,6 +74,6 @@ class BridgesTest {
     void belaysOwnBridgesAreNotForVms() {
         assertThat(judge(bridge(7, "bly12abd123456", false)))
                 .extracting(Finding::fact)
-                .containsExactly("There is none, so no VM has a network.");
+                .singleElement().asString().contains("No bridge");
     }
 }

@@ -60,7 +60,7 @@ class DoctorCommandTest {
             assertThat(about("port " + taken.getLocalPort()).path("verdict").asText())
                     .isEqualTo("bad");
             assertThat(about("disk " + folder + "/data/of/alpha").path("fact").asText())
-                    .contains("durable");
+                    .contains("synchronous write");
         }
         try (var left = Files.list(folder)) {
             assertThat(left).containsExactly(folder.resolve("belay.conf"));

@@ -32,9 +32,9 @@ class MachineTest {
     @Test
     void rootInAContainerMayLackRights() {
         assertThat(rights("000001ffffffffff").judge().verdict()).isEqualTo(Verdict.GOOD);
-        assertThat(rights("000001ffffffefff").judge().fact()).contains("CAP_NET_ADMIN is missing");
+        assertThat(rights("000001ffffffefff").judge().fact()).contains("missing: CAP_NET_ADMIN.");
         assertThat(rights("00000000a80425fb").judge().fact())
-                .contains("CAP_NET_ADMIN, CAP_SYS_NICE is missing");
+                .contains("missing", "CAP_NET_ADMIN, CAP_SYS_NICE");
     }
 
     @Test
@@ -65,7 +65,7 @@ class MachineTest {
         assertThat(virtualisation("svm").remedy()).contains("modprobe kvm_amd");
         assertThat(virtualisation("hypervisor").remedy()).contains("nested");
         assertThat(virtualisation("sse").remedy())
-                .startsWith("Switch on virtualisation in the BIOS");
+                .contains("BIOS", "VT-x");
         assertThat(virtualisation("sse").verdict()).isEqualTo(Verdict.POOR);
     }
 
@@ -79,7 +79,7 @@ class MachineTest {
         var host = Optional.of("belay.qemu.cpu = host");
         assertThat(Virtualisation.judge(seen, host).verdict()).isEqualTo(Verdict.BAD);
         assertThat(Virtualisation.judge(seen, host).fact())
-                .contains("no VM starts, because of belay.qemu.cpu = host");
+                .contains("cannot start", "belay.qemu.cpu = host");
         assertThat(Virtualisation.judge(new Seen(false, true, false, Set.of()), host).verdict())
                 .isEqualTo(Verdict.UNKNOWN);
         assertThat(Virtualisation.judge(new Seen(true, true, false, Set.of()), host).verdict())
@@ -90,7 +90,7 @@ class MachineTest {
     void aServerThatIsAVmMayNotBePaused() {
         assertThat(Virtualisation.judgeItself(Set.of("vmx", "hypervisor")))
                 .hasValueSatisfying(
-                        finding -> assertThat(finding.remedy()).contains("Never suspend it"));
+                        finding -> assertThat(finding.remedy()).contains("Never suspend"));
         assertThat(Virtualisation.judgeItself(Set.of("vmx"))).isEmpty();
     }
 

@@ -30,7 +30,7 @@ class NetworkTest {
         assertThat(LargePackets.judge(BRAVO, new Answers(true, false, 9000)))
                 .hasValueSatisfying(finding -> {
                     assertThat(finding.fact()).contains("9000 bytes");
-                    assertThat(finding.remedy()).contains("Is the MTU the same everywhere?");
+                    assertThat(finding.remedy()).contains("MTU", "ip link");
                 });
         assertThat(LargePackets.judge(BRAVO, new Answers(true, true, 9000))).isEmpty();
         // Its machine is off, or a firewall drops such packets whatever their size.

@@ -85,8 +85,8 @@ class PortsTest {
     void aNodeThatRunsHasItsPorts() {
         assertThat(own(true, "tcp LISTEN 0 1 *:7356 *:* users:((\"java\",pid=7,fd=6))"))
                 .extracting(Finding::fact)
-                .containsExactly("Belay has those that it needs here: 7356, 7359.");
-        assertThat(own(true)).extracting(Finding::fact).first().asString().contains("are free");
+                .singleElement().asString().contains("in use by Belay", "7356, 7359");
+        assertThat(own(true)).extracting(Finding::fact).first().asString().contains("free: 7356");
     }
 
     @Test
@@ -99,15 +99,15 @@ class PortsTest {
     /** In the order of its ports: cluster, lifeline, journal, VMs. */
     @ParameterizedTest
     @CsvSource({
-        "OPEN,    OPEN,    OPEN,    OPEN,    GOOD, can be reached",
-        "OPEN,    OPEN,    OPEN,    REFUSED, GOOD, can be reached",
-        "OPEN,    OPEN,    OPEN,    SILENT,  BAD,  'firewall drops what goes to 10.0.0.12, port 7358'",
-        "OPEN,    OPEN,    REFUSED, REFUSED, BAD,  refuses connections to port 7356",
-        "REFUSED, REFUSED, REFUSED, REFUSED, POOR, no node runs there",
-        "REFUSED, REFUSED, REFUSED, OPEN,    POOR, no node runs there",
-        "SILENT,  SILENT,  SILENT,  SILENT,  BAD,  Nothing comes back",
-        "NOWHERE, NOWHERE, NOWHERE, NOWHERE, BAD,  no address",
-        "HERE,    HERE,    HERE,    HERE,    BAD,  this machine means itself"
+        "OPEN,    OPEN,    OPEN,    OPEN,    GOOD, ports are reachable",
+        "OPEN,    OPEN,    OPEN,    REFUSED, GOOD, ports are reachable",
+        "OPEN,    OPEN,    OPEN,    SILENT,  BAD,  'dropping traffic to 10.0.0.12, port 7358'",
+        "OPEN,    OPEN,    REFUSED, REFUSED, BAD,  refusing connections on port 7356",
+        "REFUSED, REFUSED, REFUSED, REFUSED, POOR, not running",
+        "REFUSED, REFUSED, REFUSED, OPEN,    POOR, not running",
+        "SILENT,  SILENT,  SILENT,  SILENT,  BAD,  No response",
+        "NOWHERE, NOWHERE, NOWHERE, NOWHERE, BAD,  Cannot resolve",
+        "HERE,    HERE,    HERE,    HERE,    BAD,  loopback"
     })
     void whatAnotherNodesPortsTell(
             Reach cluster, Reach lifeline, Reach journal, Reach vms, Verdict verdict, String fact) {

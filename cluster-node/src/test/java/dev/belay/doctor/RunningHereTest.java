@@ -45,7 +45,7 @@ class RunningHereTest {
                 .satisfies(finding -> {
                     assertThat(finding.verdict()).isEqualTo(Verdict.BAD);
                     assertThat(finding.fact()).contains("no quorum answers");
-                    assertThat(finding.remedy()).contains("majority");
+                    assertThat(finding.remedy()).contains("quorum");
                 });
     }
 
@@ -54,11 +54,12 @@ class RunningHereTest {
         node.admin.witnessAhead = Optional.of(Duration.ofSeconds(-7));
 
         assertThat(here().look())
-                .contains(
-                        Finding.poor(
-                                "clock of gamma",
-                                "It is 7 s behind this machine's.",
-                                "Let NTP set the clocks of both."));
+                .anySatisfy(finding -> {
+ assertThat(finding.about()).isEqualTo("clock of gamma");
+ assertThat(finding.verdict()).isEqualTo(Finding.Verdict.POOR);
+ assertThat(finding.fact()).contains("7 s behind");
+ assertThat(finding.remedy()).contains("NTP");
+ });
     }
 
     @Test

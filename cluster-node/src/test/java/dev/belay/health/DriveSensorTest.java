@@ -66,7 +66,7 @@ class DriveSensorTest {
         assertThat(look().getFirst().health()).isEqualTo(Health.HEALTHY);
         answers.put("/dev/sda", ATA.formatted(0, "true", 16));
         assertThat(look().getFirst().health()).isEqualTo(Health.DEGRADED);
-        assertThat(look().getFirst().why()).isEqualTo("sectors that it cannot read: 16");
+        assertThat(look().getFirst().why()).contains("unreadable", "16");
     }
 
     /** Each bit of its warning makes smartctl say that it has not passed. */

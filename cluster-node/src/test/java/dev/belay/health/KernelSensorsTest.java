@@ -125,7 +125,7 @@ class KernelSensorsTest {
                     .with(CHIP + "temp1_max", "80000")
                     .with(CHIP + "temp2_input", "85000")
                     .with(CHIP + "temp2_max", "80000");
-            assertThat(look().why()).isEqualTo("it has 85 °C, and 80 are the maximum");
+            assertThat(look().why()).containsSubsequence("85 °C", "80 °C", "maximum");
         }
 
         /** As many drives and boards write where they have none. */

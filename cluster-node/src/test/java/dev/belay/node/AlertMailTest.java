@@ -291,7 +291,7 @@ class AlertMailTest {
                                             Duration.ofSeconds(1))
                                     .send(alert(false, "Lost", ""), "ops@example.org")
                                     .fault())
-                    .contains("took longer than 1 s");
+                    .contains("timed out", "1 s");
             // Its connection is closed, too.
             await().atMost(PATIENCE).until(ended::isDone);
         }

@@ -61,7 +61,7 @@ class AlertWaysTest {
                         new AlertWays("echo no mail server; exit 3", Webhook.NONE, Optional.empty())
                                 .all().stream().map(way -> way.test(ALERT)))
                 .containsExactly(
-                        Delivery.failed("command", "it ended with status 3. no mail server"));
+                        Delivery.failed("command", "exited with status 3. no mail server"));
     }
 
     @Test

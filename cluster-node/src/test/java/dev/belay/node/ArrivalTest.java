@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.time.Duration;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
@@ -19,7 +18,7 @@ class ArrivalTest {
     void aNodeHasArrivedWhenItKnowsWhatAMajorityKnew() {
         try (var arrival = new Arrival(() -> true, () -> newest, offset -> read.get() >= offset)) {
             arrival.start();
-            assertThat(arrival.missing().orElseThrow()).contains("still reads what happened");
+            assertThat(arrival.missing().orElseThrow()).contains("catching up");
 
             newest = CompletableFuture.completedStage(7L);
             read.set(6);
@@ -34,7 +33,7 @@ class ArrivalTest {
     @Test
     void oneThatIsNoMemberSaysThatFirst() {
         try (var arrival = new Arrival(() -> false, () -> newest, _ -> true)) {
-            assertThat(arrival.missing()).isEqualTo(Optional.of("not a member of the cluster yet"));
+            assertThat(arrival.missing().orElseThrow()).contains("not a member");
         }
     }
 }

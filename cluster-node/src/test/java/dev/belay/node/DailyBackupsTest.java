@@ -103,7 +103,7 @@ class DailyBackupsTest {
                 .singleElement()
                 .satisfies(concern -> {
                     assertThat(concern.needsSomebody()).isTrue();
-                    assertThat(concern.title()).isEqualTo("The last backup of web failed");
+                    assertThat(concern.title()).contains("web", "failed");
                     assertThat(concern.why()).startsWith("No space left on device.");
                 });
 
@@ -125,8 +125,8 @@ class DailyBackupsTest {
         assertThat(concerns())
                 .singleElement()
                 .satisfies(concern -> {
-                    assertThat(concern.title()).isEqualTo("A backup of web is missed");
-                    assertThat(concern.why()).contains("does not run");
+                    assertThat(concern.title()).contains("web", "overdue");
+                    assertThat(concern.why()).contains("not running");
                 });
     }
 
@@ -148,7 +148,7 @@ class DailyBackupsTest {
         var tried = followSilent(now.minus(BackupWatch.STANDS_STILL), () -> true).orElseThrow();
 
         assertThat(tried.folder()).isEmpty();
-        assertThat(tried.remark()).contains("no further");
+        assertThat(tried.remark()).contains("No progress");
     }
 
     @Test

@@ -24,7 +24,7 @@ class DataFolderTest {
 
         assertThatThrownBy(() -> DataFolder.take(dir, "alpha"))
                 .isInstanceOf(CannotStart.class)
-                .hasMessageContaining("is that of node 'bravo'");
+                .hasMessageContaining("belongs to node 'bravo'");
     }
 
     /** The first two releases know of no versions, and refuse the folder of another node. */
@@ -59,7 +59,7 @@ class DataFolderTest {
 
         assertThatThrownBy(() -> DataFolder.take(dir, "alpha"))
                 .isInstanceOf(CannotStart.class)
-                .hasMessageContaining("This cluster needs Belay 9.0 or a newer one");
+                .hasMessageContaining("requires Belay 9.0");
     }
 
     @Test

@@ -95,13 +95,13 @@ class DrillKeeperTest {
     void whoMayBeSwitchedOffForRealIsSaidFirst() {
         hasAgent = true;
 
-        assertThat(refusal(ALPHA, false)).contains("may switch it off for real", "--switch-off");
+        assertThat(refusal(ALPHA, false)).contains("power off", "--switch-off");
         assertThat(servers.told).isEmpty();
         assertThat(refusal(ALPHA, true)).isEmpty();
     }
 
     @Test
     void aNodeDoesNotWatchItself() {
-        assertThat(refusal(GAMMA, false)).contains("Ask another node");
+        assertThat(refusal(GAMMA, false)).contains("another node");
     }
 }

@@ -63,7 +63,7 @@ class EndpointSettingsTest {
 
     @Test
     void aMissingFileIsRefused() {
-        assertRefused("token-file = /none/token", "no such file", "openssl rand");
+        assertRefused("token-file = /none/token", "does not exist", "openssl rand");
         assertRefused(
                 "certificate = /none/a.pem, certificate-key = /none/a.key",
                 "belay.http.certificate",
@@ -78,10 +78,10 @@ class EndpointSettingsTest {
 
         assertThat(load(both.formatted(own.certificate(), own.key())).scheme()).isEqualTo("https");
         assertRefused(
-                "certificate = " + own.certificate(), "expected belay.http.certificate-key, too");
-        assertRefused("certificate-key = " + own.key(), "expected belay.http.certificate, too");
-        assertRefused(both.formatted(own.certificate(), other.key()), "another");
-        assertRefused(both.formatted(own.key(), own.key()), "expected a certificate");
+                "certificate = " + own.certificate(), "belay.http.certificate-key must");
+        assertRefused("certificate-key = " + own.key(), "belay.http.certificate must");
+        assertRefused(both.formatted(own.certificate(), other.key()), "does not match");
+        assertRefused(both.formatted(own.key(), own.key()), "no PEM certificate");
         assertRefused(both.formatted(own.certificate(), own.certificate()), "private key");
     }
 }

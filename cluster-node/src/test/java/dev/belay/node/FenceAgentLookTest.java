@@ -67,7 +67,7 @@ class FenceAgentLookTest {
         assertThat(new FenceAgentLook().at(missing, LIMIT).trouble())
                 .hasValueSatisfying(why -> assertThat(why).contains("could not be run"));
         assertThat(new FenceAgentLook().at(storage, LIMIT).trouble())
-                .hasValueSatisfying(why -> assertThat(why).contains("no action 'reboot'"));
+                .hasValueSatisfying(why -> assertThat(why).contains("no 'reboot'"));
         assertThat(actions()).containsOnly("action=metadata");
     }
 
@@ -122,7 +122,7 @@ class FenceAgentLookTest {
         assertThat(actions()).doesNotContain("action=off");
         assertThat(new FenceAgentReport(folder).read().orElseThrow())
                 .hasEntrySatisfying(
-                        "bravo", why -> assertThat(why).contains("name another machine"))
+                        "bravo", why -> assertThat(why).contains("wrong machine"))
                 // A node never switches off its own server.
                 .doesNotContainKey("alpha");
     }

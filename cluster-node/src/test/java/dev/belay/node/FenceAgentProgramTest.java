@@ -39,7 +39,7 @@ class FenceAgentProgramTest {
         var result = run("exit 0", Duration.ofSeconds(60));
 
         assertThat(result.off()).isFalse();
-        assertThat(result.detail()).contains("said off", "'status' ended with status 0");
+        assertThat(result.detail()).contains("accepted 'off'", "'status'", "status 0");
     }
 
     /** A shell that cannot read it ends so, whatever it is asked. */
@@ -48,7 +48,7 @@ class FenceAgentProgramTest {
         var result = run("echo 'Syntax error' >&2; exit 2", Duration.ofSeconds(60));
 
         assertThat(result.off()).isFalse();
-        assertThat(result.detail()).contains("did not take the order", "Syntax error");
+        assertThat(result.detail()).contains("rejected", "Syntax error");
     }
 
     @Test
@@ -67,7 +67,7 @@ class FenceAgentProgramTest {
                         Duration.ofSeconds(60));
 
         assertThat(result.off()).isTrue();
-        assertThat(result.detail()).contains("confirmed that it is off", "Timed out");
+        assertThat(result.detail()).contains("confirmed", "Timed out");
     }
 
     @Test
@@ -80,7 +80,7 @@ class FenceAgentProgramTest {
         var result = agents.off(ALPHA).get(30, TimeUnit.SECONDS);
 
         assertThat(result.off()).isFalse();
-        assertThat(result.detail()).contains("fence_san", "no action 'reboot'");
+        assertThat(result.detail()).contains("fence_san", "no 'reboot'");
     }
 
     /** What it says decides whether it is believed (safety.md 15), however soon it has ended. */
@@ -127,7 +127,7 @@ class FenceAgentProgramTest {
         var result = run("sleep 600", Duration.ofSeconds(1));
 
         assertThat(result.off()).isFalse();
-        assertThat(result.detail()).contains("no answer to 'off' in time");
+        assertThat(result.detail()).contains("'off' timed out");
     }
 
     @Test

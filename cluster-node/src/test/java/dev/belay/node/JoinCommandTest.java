@@ -70,7 +70,7 @@ class JoinCommandTest {
                 .extracting(one -> one.name().value() + " " + one.address())
                 .containsExactly("alpha 10.0.0.11", "bravo 10.0.0.12");
         assertThat(join(bravo, token(), "--name", "bravo", "--address", "10.0.0.12")).isOne();
-        assertThat(said.toString()).contains("is bravo already");
+        assertThat(said.toString()).contains("already node bravo");
     }
 
     @Test
@@ -81,9 +81,9 @@ class JoinCommandTest {
 
         assertThat(join(bravo, cut + ".0ther", "--name", "bravo", "--address", "10.0.0.12"))
                 .isOne();
-        assertThat(said.toString()).contains("not the node that gave you this token");
+        assertThat(said.toString()).contains("did not issue this token");
         assertThat(join(bravo, cut, "--name", "bravo", "--address", "10.0.0.12")).isOne();
-        assertThat(said.toString()).contains("cut short");
+        assertThat(said.toString()).contains("incomplete");
         assertThat(join(bravo, token, "--name", "bravo", "--address", "10.0.0.12")).isZero();
     }
 
@@ -114,7 +114,7 @@ class JoinCommandTest {
                                 "--address",
                                 "10.0.0.12"))
                 .isOne();
-        assertThat(said.toString()).contains("not one of this cluster", "belay server add");
+        assertThat(said.toString()).contains("does not belong", "belay server add");
         assertThat(join(bravo, token(), "--name", "alpha", "--address", "10.0.0.12")).isOne();
         assertThat(join(bravo, token(), "--name", "bravo", "--address", "10.0.0.11")).isOne();
         assertThat(join(bravo, token(), "--name", "bravo", "--address", "127.0.0.1")).isOne();
@@ -138,7 +138,7 @@ class JoinCommandTest {
                                 "10.0.0.14"))
                 .isZero();
 
-        assertThat(said.toString()).contains("delta is a cluster of one");
+        assertThat(said.toString()).contains("delta", "single-node");
         var settings = NodeSettings.load(delta);
         assertThat(settings.self().voter()).isTrue();
         assertThat(settings.roster().orElseThrow().founds()).isTrue();
@@ -152,7 +152,7 @@ class JoinCommandTest {
                                 "10.0.0.14"))
                 .isOne();
         assertThat(join(delta, token(), "--name", "delta", "--address", "10.0.0.14")).isOne();
-        assertThat(said.toString()).contains("is delta already, of a cluster of 1");
+        assertThat(said.toString()).contains("already node delta", "1-node");
     }
 
     @Test
@@ -175,7 +175,7 @@ class JoinCommandTest {
 
         assertThat(said.toString().lines())
                 .hasSize(2)
-                .allMatch(line -> line.contains("none of this machine's"));
+                .allMatch(line -> line.contains("not assigned"));
         assertThat(folder.resolve("bravo/cluster.json")).doesNotExist();
         assertThat(admin.roster.nodes()).hasSize(1);
         assertThat(ThisMachine.has("127.0.0.1")).isTrue();
@@ -196,7 +196,7 @@ class JoinCommandTest {
                                 "2001:db8::14"))
                 .isOne();
 
-        assertThat(said.toString()).contains("over IPv4 only");
+        assertThat(said.toString()).contains("requires IPv4", "--address");
         assertThat(folder.resolve("delta/cluster.json")).doesNotExist();
     }
 

@@ -33,6 +33,6 @@ class ListeningTest {
     void saysThatAnAddressIsNotHere() {
         assertThatThrownBy(() -> Listening.mustBePossible("192.0.2.77", 7350, KEY))
                 .isInstanceOf(CannotStart.class)
-                .hasMessageContainingAll("192.0.2.77", "No network card here");
+                .hasMessageContainingAll("192.0.2.77", "No local NIC");
     }
 }

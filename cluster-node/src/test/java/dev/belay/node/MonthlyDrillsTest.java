@@ -100,6 +100,6 @@ class MonthlyDrillsTest {
                 .filteredOn(concern -> concern.kind() == Concern.Kind.DRILL)
                 .singleElement()
                 .satisfies(concern ->
-                        assertThat(concern.why()).contains("may switch it off for real"));
+                        assertThat(concern.why()).contains("--switch-off"));
     }
 }

@@ -46,9 +46,9 @@ class NodeCommandTest {
 
         assertThat(end.code()).isEqualTo(78);
         assertThat(end.said())
-                .contains("belay.conf has 3 mistakes", "line 3: belay.lease.duration", "write 30s")
-                .contains("line 4: there is no belay.htpp.port", "belay.http.port?")
-                .contains("line 6:", "write 10.0.0.11 alone");
+                .contains("belay.conf has 3 errors", "line 3: belay.lease.duration", "use 30s")
+                .contains("line 4: unknown setting belay.htpp.port", "belay.http.port?")
+                .contains("line 6:", "use 10.0.0.11 without");
     }
 
     /** Its disk may be mounted a moment later. */

@@ -84,7 +84,7 @@ class NodeSettingsTest {
     void aFolderThatIsTheJournalsOrHoldsItIsNotForDisks(String disks) {
         assertThatThrownBy(() -> load("belay.node.disks-dir = \"" + disks + "\""))
                 .isInstanceOf(BadConfiguration.class)
-                .hasMessageContainingAll("belay.node.disks-dir", "expected");
+                .hasMessageContainingAll("belay.node.disks-dir", "must be");
     }
 
     @Test
@@ -98,7 +98,7 @@ class NodeSettingsTest {
 
         assertThatThrownBy(() -> load("belay.cluster.nodes = [" + nodes + "]"))
                 .isInstanceOf(BadConfiguration.class)
-                .hasMessageContainingAll("at most 100 nodes", "found 101");
+                .hasMessageContainingAll("at most 100 nodes", "101 are listed");
     }
 
     @Test

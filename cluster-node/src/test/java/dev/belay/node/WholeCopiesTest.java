@@ -41,7 +41,7 @@ class WholeCopiesTest {
         var copying = new VmState.Copying(VM, FIRST, SECOND, CopyStage.DISKS, 40);
 
         assertThat(WholeCopies.of(copying)).isEmpty();
-        assertThat(WholeCopies.why(copying)).contains("getting its second copy");
+        assertThat(WholeCopies.why(copying)).contains("syncing");
     }
 
     @Test

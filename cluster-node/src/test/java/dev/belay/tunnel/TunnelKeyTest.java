@@ -52,6 +52,6 @@ class TunnelKeyTest {
         var file = folder.resolve("key");
         Files.writeString(file, "dwdtCnMY\n");
 
-        assertThatThrownBy(() -> TunnelKey.of(file)).hasMessageContaining("holds no key");
+        assertThatThrownBy(() -> TunnelKey.of(file)).hasMessageContaining("valid key");
     }
 }

@@ -227,6 +227,6 @@ class TunnelPlanTest {
         var file = folder.resolve("peers");
         Files.writeString(file, "changes 3\nbravo 10.0.0.12 AAAA speaks\n");
 
-        assertThatThrownBy(() -> TunnelPlan.read(file)).hasMessageContaining("no node's");
+        assertThatThrownBy(() -> TunnelPlan.read(file)).hasMessageContaining("invalid line");
     }
 }

@@ -56,37 +56,37 @@ class ConfigFileTest {
             delimiter = '|',
             quoteCharacter = '~',
             value = {
-                "membership.confirm-refused = 30      | write 30s",
-                "calm.cool-down = 3600                | write 3600s",
-                "lease.margin = 1                     | write 1s",
-                "fencing.after-silence = 2            | write 2s",
-                "calm.cool-down = 10min               | write 10m",
-                "mirror.silence = 2 Sec               | write 2s",
+                "membership.confirm-refused = 30      | use 30s",
+                "calm.cool-down = 3600                | use 3600s",
+                "lease.margin = 1                     | use 1s",
+                "fencing.after-silence = 2            | use 2s",
+                "calm.cool-down = 10min               | use 10m",
+                "mirror.silence = 2 Sec               | use 2s",
                 "lease.duration = soon                | such as 30s",
-                "server.memory-mib = 16G              | write 16384",
-                "server.memory-mib = 16.384           | write 16384",
-                "server.starts-at-once = 1.5          | whole number",
-                "http.port = 70000                    | from 0 to 65535",
+                "server.memory-mib = 16G              | use 16384",
+                "server.memory-mib = 16.384           | use 16384",
+                "server.starts-at-once = 1.5          | integer",
+                "http.port = 70000                    | 0 and 65535",
                 "journal.port = 7355                  | belay.cluster.port",
-                "cluster.voters = 4                   | expected 3 or 5",
-                "cluster.voters = 5                   | in belay.cluster.nodes whether it votes",
-                "http.address = \"0.0.0.0:8080\"      | write 0.0.0.0 alone: its port is belay.http.port",
-                "alerts.mail.to = ops                 | expected addresses like",
-                "alerts.mail.to = \"ops@example.org\" | expected belay.alerts.mail.server, too",
-                "alerts.mail.server = \"mail:587\"    | its port is belay.alerts.mail.port",
+                "cluster.voters = 4                   | 3 or 5",
+                "cluster.voters = 5                   | belay.cluster.nodes",
+                "http.address = \"0.0.0.0:8080\"      | use 0.0.0.0 without a port; set the port in belay.http.port",
+                "alerts.mail.to = ops                 | email addresses",
+                "alerts.mail.to = \"ops@example.org\" | belay.alerts.mail.server must",
+                "alerts.mail.server = \"mail:587\"    | belay.alerts.mail.port",
                 "alerts.mail.tls = ssl                | starttls or on or off",
-                "alerts.mail { to = \"a@b.org\", server = b.org, user = a } | belay.alerts.mail.password-file, too",
-                "alerts.mail { to = \"a@b.org\", server = b.org, user = a, password-file = p, tls = off } | could read the password",
+                "alerts.mail { to = \"a@b.org\", server = b.org, user = a } | belay.alerts.mail.password-file must",
+                "alerts.mail { to = \"a@b.org\", server = b.org, user = a, password-file = p, tls = off } | unencrypted",
                 "detour.allowed = Yes                 | on or off",
-                "qemu.accel = KVM                     | write kvm",
-                "qemu.cpu = Host                      | write host",
+                "qemu.accel = KVM                     | use kvm",
+                "qemu.cpu = Host                      | use host",
                 "lockstep.preflight = maybe           | prove or trust",
                 "leases.duration = 5s                 | Did you mean belay.lease.duration?",
                 "lease = 5s                           | settings in braces",
                 "http.port { number = 7350 }          | a single value",
                 "uplinks = eth0                       | { <bridge> =",
                 "fencing.agents { brave { program = /bin/true } } | Did you mean bravo?",
-                "fencing.agents.bravo { program = /bin/true, timeout = 60 } | write 60s"
+                "fencing.agents.bravo { program = /bin/true, timeout = 60 } | use 60s"
             })
     void aValueThatCannotBeMeantIsRefusedWithTheRightOne(String setting, String remedy) {
         assertThat(mistakes(THREE.formatted(setting)))
@@ -166,16 +166,16 @@ class ConfigFileTest {
     static Stream<Arguments> textsThatHoconRefuses() {
         return Stream.of(
                 Arguments.of(
-                        "{ name = alpha address = 10.0.0.11 }", "line 1", "a comma is missing"),
-                Arguments.of("belay {\n node.name = alpha\n", "line 1", "the { is never closed"),
+                        "{ name = alpha address = 10.0.0.11 }", "line 1", "missing comma"),
+                Arguments.of("belay {\n node.name = alpha\n", "line 1", "unclosed {"),
                 Arguments.of(
                         "belay {\n cluster.nodes = [\n { name = a\n { name = b }\n ]\n}",
                         "line 3",
-                        "the { is never closed"),
-                Arguments.of("belay {\n}\n}\n", "line 3", "nothing that this } closes"),
+                        "unclosed {"),
+                Arguments.of("belay {\n}\n}\n", "line 3", "unmatched }"),
                 Arguments.of("belay {\n node.name = \"alpha\n}", "line 2", "double quote"),
                 Arguments.of(
-                        "belay {\n http.port 7350\n}", "line 2", "equals sign is missing behind"),
+                        "belay {\n http.port 7350\n}", "line 2", "missing equals sign"),
                 Arguments.of(
                         "belay {\n node.data-dir = //srv\n http.port = 7350\n}",
                         "line 2",
@@ -185,9 +185,9 @@ class ConfigFileTest {
                         "line 2",
                         "'password' has no value"),
                 Arguments.of("belay:\n  node:\n    name: alpha\n", "line 1", "put them in braces"),
-                Arguments.of("[belay]\nnode.name = alpha\n", "line 1", "expected belay {"),
+                Arguments.of("[belay]\nnode.name = alpha\n", "line 1", "inside belay {"),
                 Arguments.of(
-                        "belay {\n server.memory-mib = 16,384\n}", "line 2", "has no comma in it"),
+                        "belay {\n server.memory-mib = 16,384\n}", "line 2", "cannot contain commas"),
                 Arguments.of(
                         "belay {\n x { api = http://10.0.0.11:7350 }\n}",
                         "line 2",
@@ -208,10 +208,10 @@ class ConfigFileTest {
         assertThat(mistakes("http.address = 0.0.0.0\n" + good))
                 .singleElement()
                 .asString()
-                .startsWith("line 1: 'http' stands outside of belay { }");
+                .startsWith("line 1: 'http'").contains("outside belay { }");
         assertThat(mistakes(good + "nodes = 3\n")).singleElement().asString().contains("'nodes'");
         assertThat(mistakes(good.replace("belay", "Belay")))
-                .anySatisfy(told -> assertThat(told).contains("write belay"));
+                .anySatisfy(told -> assertThat(told).contains("mean belay?"));
 
         // Others refer to it, or libraries read it.
         assertThat(read("net = \"10.0.9\"\n" + THREE.formatted("gateways.br0 = ${net}.1")))
@@ -224,7 +224,7 @@ class ConfigFileTest {
             delimiter = '|',
             quoteCharacter = '~',
             value = {
-                "name = witness, address = 10.0.0.13, role = witness, vote = no | write voter",
+                "name = witness, address = 10.0.0.13, role = witness, vote = no | mean voter?",
                 "name = witness, address = 10.0.0.13, role = witness, port = 1  | belay.cluster.port",
                 "name = witness, address = 10.0.0.13, role = voter              | server or witness",
                 "name = witness, address = 10.0.0.13                            | witness, has no role",
@@ -232,11 +232,11 @@ class ConfigFileTest {
                 "name = bravo, address = 10.0.0.13, role = witness              | two nodes have the name bravo",
                 "name = witness, address = 10.0.0.12, role = witness            | two nodes have the address 10.0.0.12",
                 "name = witness, address = 10.0.0.312, role = witness           | 10.0.0.312",
-                "name = witness, address = 10.0.0.13/24, role = witness         | write 10.0.0.13 alone",
-                "name = witness, address = \"10.0.0.13:7355\", role = witness   | write 10.0.0.13 alone",
+                "name = witness, address = 10.0.0.13/24, role = witness         | use 10.0.0.13 without",
+                "name = witness, address = \"10.0.0.13:7355\", role = witness   | use 10.0.0.13 without",
                 "name = witness, address = 10.0.0. 13, role = witness           | such as 10.0.0.11",
-                "name = witness, address = 0.0.0.0, role = witness              | none by which others reach it",
-                "name = witness, address = 127.0.0.1, role = witness            | each machine means itself"
+                "name = witness, address = 0.0.0.0, role = witness              | cannot connect to 0.0.0.0",
+                "name = witness, address = 127.0.0.1, role = witness            | loopback"
             })
     void aNodeInTheListThatCannotBeMeantIsRefused(String node, String cause) {
         assertThat(
@@ -305,7 +305,7 @@ class ConfigFileTest {
                                 .mistakes())
                 .singleElement()
                 .asString()
-                .contains("no file that can be read");
+                .contains("missing or unreadable");
     }
 
     @Test

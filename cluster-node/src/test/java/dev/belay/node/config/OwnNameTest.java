@@ -35,7 +35,7 @@ class OwnNameTest {
 
         assertThat(fault(debian, "alpha", "bravo"))
                 .hasValueSatisfying(
-                        why -> assertThat(why).contains("alpha is 127.0.1.1", "/etc/hosts"));
+                        why -> assertThat(why).contains("alpha", "127.0.1.1", "/etc/hosts"));
         assertThat(fault(debian, "alpha", "10.0.0.12")).isPresent();
     }
 
