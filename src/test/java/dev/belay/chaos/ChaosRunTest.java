@@ -15,7 +15,7 @@ class ChaosRunTest {
     void aFolderWithoutAHistoryIsRefusedInWords(@TempDir Path folder) throws IOException {
         assertThatThrownBy(() -> ChaosRun.history(folder))
                 .isInstanceOf(LabException.class)
-                .hasMessageContaining(folder + " has no history");
+                .hasMessageContaining(folder + " contains no history");
 
         var history = Files.createFile(folder.resolve("history"));
 

@@ -106,7 +106,7 @@ class ChaosTest {
                                             lab.get("/api/v1/vms/twice")
                                                     .map(view -> view.path("explanation")))
                                     .extracting(Violation::rule)
-                                    .contains("one boot at a time", "one is heard at a time");
+                                    .contains("one boot at a time", "one instance on the network");
                         });
             }
         }

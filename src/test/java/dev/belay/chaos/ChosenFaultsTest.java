@@ -29,6 +29,6 @@ class ChosenFaultsTest {
     void aMistypedWordIsRefusedBesideARightOne() {
         assertThatThrownBy(() -> chosen("power", "laod"))
                 .isInstanceOf(LabException.class)
-                .hasMessage("no fault is called laod here. There are power, cut, load");
+                .hasMessageContainingAll("laod", "power, cut, load");
     }
 }

@@ -87,7 +87,7 @@ class RunningClusterTest {
         assertThat(orders).isNotEmpty().allMatch(order -> order.startsWith("/api/v1/vms/try/"));
         assertThatThrownBy(() -> breaker.begin(FaultKind.MAINTAINED, "try", "alpha"))
                 .isInstanceOf(LabException.class)
-                .hasMessageContaining("alpha is not among the servers that may be hit");
+                .hasMessageContainingAll("alpha", "--hit");
     }
 
     @Test
@@ -102,7 +102,7 @@ class RunningClusterTest {
         for (var kind : List.of(FaultKind.MAINTAINED, FaultKind.CUT, FaultKind.QEMU_KILLED)) {
             assertThatThrownBy(() -> breaker.begin(kind, "try", "bravo"))
                     .isInstanceOf(LabException.class)
-                    .hasMessage("bravo is spared: it runs shop, too");
+                    .hasMessageContainingAll("bravo", "runs shop");
         }
         assertThat(orders).isEmpty();
 
@@ -128,7 +128,7 @@ class RunningClusterTest {
                         NotDone.class,
                         cut -> {
                             assertThatThrownBy(() -> cluster.fail(FaultKind.CUT, "try", "bravo"))
-                                    .hasMessage("bravo is spared: alpha is hit now");
+                                    .hasMessageContainingAll("bravo", "active on alpha");
                             assertThatThrownBy(cut.undoing()::mend)
                                     .hasMessageContaining("'false alpha bash -s' failed");
                         });
@@ -137,10 +137,10 @@ class RunningClusterTest {
     @Test
     void whatCannotBeTestedIsRefusedBeforeAnythingHappens() {
         assertThatThrownBy(() -> cluster(List.of("typo"), List.of(), Optional.empty()))
-                .hasMessage("there is no VM 'typo'");
+                .hasMessageContaining("unknown VM 'typo'");
         assertThatThrownBy(() -> cluster(List.of("homeless"), List.of(), Optional.empty()))
                 .hasMessageContaining("has no address");
         assertThatThrownBy(() -> cluster(List.of("try"), List.of("typo"), Optional.empty()))
-                .hasMessage("there is no server 'typo'");
+                .hasMessageContaining("unknown server 'typo'");
     }
 }

@@ -40,9 +40,9 @@ class ExploreCommandTest {
         assertThat(held.status()).isZero();
         assertThat(held.out())
                 .contains(
-                        "all orders of 2 servers, a witness and a VM",
-                        "random runs of 3 servers and 2 VMs at level RESTART from seed 7",
-                        "every law held");
+                        "exhaustive search with 2 servers",
+                        "3 servers and 2 VMs at level RESTART from seed 7",
+                        "all invariants held");
     }
 
     @Test
@@ -51,6 +51,6 @@ class ExploreCommandTest {
         var status =
                 ExploreCommand.commandLine().setErr(new PrintWriter(err)).execute("--servers", "9");
         assertThat(status).isEqualTo(CommandLine.ExitCode.USAGE);
-        assertThat(err.toString()).contains("Expected 2 to 8 servers", "got 9");
+        assertThat(err.toString()).contains("2 to 8 servers", "not 9");
     }
 }

@@ -55,7 +55,7 @@ class JudgeTest {
                     30 w2 got id=1 text=aaa 3.2 2\
                     """,
                     RULE,
-                    "boot aaa answered in the network 'alpha'");
+                    "boot aaa replied on network 'alpha'");
         }
 
         /** Its answer was on its way when the later boot began. */
@@ -88,7 +88,7 @@ class JudgeTest {
 
     @Nested
     class Heard {
-        private static final String RULE = "one is heard at a time";
+        private static final String RULE = "one instance on the network";
 
         @Test
         void twoThatAnswerQuestionAfterQuestionAreBothHeard() {
@@ -102,7 +102,7 @@ class JudgeTest {
                     22 net is-at vm=db id=2\
                     """,
                     RULE,
-                    "2 answered who has its address, and again 10 ms later");
+                    "2 instances replied to two consecutive ARP probes, 10 ms");
         }
 
         /** One took over while the question was on its way, and later that happened again. */
@@ -138,7 +138,7 @@ class JudgeTest {
 
     @Nested
     class Replies {
-        private static final String RULE = "each question its reply";
+        private static final String RULE = "replies match requests";
 
         @Test
         void aReplyThatComesTwiceIsSeen() {
@@ -150,7 +150,7 @@ class JudgeTest {
                     4 c1 got id=2 text=1 c1-1\
                     """,
                     RULE,
-                    "'1 c1-1' came where '2 c1-2' was due");
+                    "'1 c1-1', expected '2 c1-2'");
         }
 
         @Test
@@ -169,7 +169,7 @@ class JudgeTest {
 
     @Nested
     class Disks {
-        private static final String RULE = "no acknowledged line is lost";
+        private static final String RULE = "no acknowledged write is lost";
 
         /** Two were acknowledged, of the third nothing is known. */
         private static final String WRITTEN =
@@ -224,14 +224,14 @@ class JudgeTest {
 
         @Test
         void anAcknowledgedLineThatIsNotThereIsLost() {
-            isBroken(with("c1-1"), RULE, "line 2 was acknowledged as 'c1-2', but nothing is there");
+            isBroken(with("c1-1"), RULE, "line 2 was acknowledged as 'c1-2', but the disk has nothing");
             isBroken(with(), RULE, "line 1 was acknowledged as 'c1-1'");
         }
 
         @Test
         void doubledSwappedAndStrangeLinesAreSeen() {
-            isBroken(with("c1-1", "c1-2", "c1-2"), RULE, "line 3, 'c1-2', is there twice");
-            isBroken(with("c1-2", "c1-1"), RULE, "'c1-2' stands before 'c1-1'");
+            isBroken(with("c1-1", "c1-2", "c1-2"), RULE, "line 3, 'c1-2', is duplicated");
+            isBroken(with("c1-2", "c1-1"), RULE, "'c1-2' is stored before 'c1-1'");
             isBroken(with("c1-1", "c1-2", "other"), RULE, "'other', was never sent");
         }
 
@@ -244,7 +244,7 @@ class JudgeTest {
 
     @Nested
     class Connections {
-        private static final String RULE = "a covered failure loses no connection";
+        private static final String RULE = "connections survive covered failures";
 
         private static String lost(String level, String faults) {
             return """
@@ -278,7 +278,7 @@ class JudgeTest {
         @Test
         void restartLosesNoneWithoutAFault() {
             isGood(lost("RESTART", DISK));
-            isBroken(lost("RESTART", "101 chaos note"), RULE, "no fault at all");
+            isBroken(lost("RESTART", "101 chaos note"), RULE, "no active fault");
         }
 
         @Test
@@ -328,7 +328,7 @@ class JudgeTest {
 
     @Nested
     class Levels {
-        private static final String RULE = "back at its level";
+        private static final String RULE = "protection is restored";
 
         /** A fault is over at 10 s; from then on a claim each second. */
         private static String claims(int protectedFrom, int protectedTo, String kind) {
@@ -354,7 +354,7 @@ class JudgeTest {
 
         @Test
         void aMomentIsNotEnough() {
-            isBroken(claims(20, 23, "power"), RULE, "not protected for 5 s on end");
+            isBroken(claims(20, 23, "power"), RULE, "5 consecutive seconds");
         }
 
         @Test
@@ -417,8 +417,8 @@ class JudgeTest {
 
     @Test
     void whatALongRunLeftOutIsADoubt() {
-        assertThat(afterwards(3_601_000).doubts()).contains("power never met level system");
-        assertThat(afterwards(3_600_000).doubts()).noneMatch(doubt -> doubt.contains("never met"));
+        assertThat(afterwards(3_601_000).doubts()).contains("power never hit a VM at level system");
+        assertThat(afterwards(3_600_000).doubts()).noneMatch(doubt -> doubt.contains("never hit"));
     }
 
     private static Judge.Verdict afterwards(int end) {

@@ -30,7 +30,7 @@ final class LockstepLoss {
     private static final double AGAIN = 6000;
     private static final double STALL = 400;
 
-    private static final String DECIDED = "stored that and told";
+    private static final String DECIDED = "committed the decision";
 
     private final Benchmark.Plan plan;
     private final LockstepFault fault;

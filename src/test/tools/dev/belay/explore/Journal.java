@@ -179,11 +179,11 @@ final class Journal {
      */
     @Nullable String append(Pid pid, int base, List<Object> events) {
         if (base != seq(pid) && setup.holds(Rule.TEST_AND_SET)) {
-            return "its sequence number is taken";
+            return "sequence number conflict";
         }
         for (var event : events) {
             if (!permits(event)) {
-                return "a guard refuses " + event;
+                return "a guard rejected " + event;
             }
         }
         for (var event : events) {

@@ -103,7 +103,7 @@ final class Mechanics {
             if (fate == Fate.LATE) {
                 world.send(entity.node, new Message.LateAppend(entity.pid, entity.seq, events));
             }
-            stops(entity, input, "no answer from the journal");
+            stops(entity, input, "no response from the cluster log");
             return;
         }
         var refused = world.journal.append(entity.pid, entity.seq, events);
@@ -112,7 +112,7 @@ final class Mechanics {
             return;
         }
         if (fate == Fate.ANSWER_LOST) {
-            stops(entity, input, "the journal's answer was lost");
+            stops(entity, input, "the cluster log's response was lost");
             return;
         }
         var before = entity.state;
@@ -204,7 +204,7 @@ final class Mechanics {
 
     void retry(Entity entity) {
         if (world.seenSeqs[world.number(entity.pid)] > entity.seq) {
-            stops(entity, "Tick", "the journal has news from another instance");
+            stops(entity, "Tick", "another coordinator has written to the cluster log");
         } else if (entity.pid.vm() && entity.state instanceof VmState.Absent) {
             world.entities.remove(entity);
         } else if (entity.pid.vm()) {

@@ -156,7 +156,7 @@ final class Processes {
                         world,
                         done || !machine.setup.holds(Rule.END_BEFORE_GONE)
                                 ? new ReplicaInput.StopDone(right)
-                                : new ReplicaInput.StopFailed(right, "it does not go away"));
+                                : new ReplicaInput.StopFailed(right, "the process did not exit"));
             }
             case Work.Clean() -> {
                 if (outcome != 0) {
@@ -248,7 +248,7 @@ final class Processes {
                 return;
             }
             if (!boots(world, right, past)) {
-                failed(world, right, "its disk is half a copy, or gone", true);
+                failed(world, right, "its disk copy is incomplete or missing", true);
                 return;
             }
             boolean left = outcome == 2;

@@ -228,9 +228,9 @@ public final class Demo implements Callable<Integer> {
             throw new LabException(
                     "VM "
                             + VM
-                            + " is running on more than one server ( "
+                            + " is running simultaneously on "
                             + String.join(", ", found.stream().map(Lab.Qemu::node).toList())
-                            + "); this is a split brain and must never happen");
+                            + "; this is a split brain and must never happen");
         }
         return found.getFirst();
     }

@@ -82,7 +82,7 @@ class LabApiTest {
     void whatMayHaveBeenDoneIsNotDoneTwice() {
         assertThatThrownBy(() -> LabApi.post(apis(), "/vms", LabStore.JSON.createObjectNode()))
                 .isInstanceOf(LabException.class)
-                .hasMessageContaining("no node took /vms");
+                .hasMessageContaining("no node accepted the request for /vms");
         assertThat(heard).isEmpty();
     }
 

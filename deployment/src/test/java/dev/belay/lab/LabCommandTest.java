@@ -23,26 +23,26 @@ class LabCommandTest {
     @CsvSource({"2, 0", "1, 1"})
     void aLabOfTwoNodesIsRefusedBeforeAnythingIsStarted(String servers, String witnesses) {
         assertThat(lab("up", "--servers", servers, "--witnesses", witnesses)).isEqualTo(2);
-        assertThat(err.toString()).startsWith("belay: two nodes are no cluster").contains("three");
+        assertThat(err.toString()).startsWith("belay: a two-node cluster").contains("three");
     }
 
     @ParameterizedTest
     @CsvSource({
-        "up --servers 0, a lab has 1 to 10 servers",
-        "up --servers 99, a lab has 1 to 10 servers",
-        "up --witnesses 6, a lab has 0 to 5 witnesses",
-        "up --witnesses=-1, a lab has 0 to 5 witnesses",
+        "up --servers 0, 1 to 10 servers",
+        "up --servers 99, 1 to 10 servers",
+        "up --witnesses 6, 0 to 5 witnesses",
+        "up --witnesses=-1, 0 to 5 witnesses",
         "up --witness 1, --witness",
-        "up --name Lab, 20 small letters",
-        "up --timeout 0, 1 or more",
-        "logs alpha --lines=-1, 1 or more",
-        "vm web --memory 0, 1 or more",
+        "up --name Lab, 20 lowercase letters",
+        "up --timeout 0, positive integer",
+        "logs alpha --lines=-1, positive integer",
+        "vm web --memory 0, positive integer",
         "fail alpha fan, disk, uplink",
         "fail alpha disk --how silent, 'error, hang, full, read-only'",
         "fail alpha uplink --how hang, 'carrier, silent'",
         "vm web --level best, 'restart, component or system'",
-        "vm Web, 40 small letters",
-        "vm web --level system --disk shared, a disk is mirrored",
+        "vm Web, 40 lowercase letters",
+        "vm web --level system --disk shared, mirrored or none",
     })
     void whatCannotBeEndsWith2AndSaysWhatCan(String words, String told) {
         assertThat(lab(words.split(" "))).isEqualTo(2);
@@ -66,12 +66,12 @@ class LabCommandTest {
     @Test
     void whatFailsEndsWith1() {
         assertThat(lab("status", "--name", "no-such-lab")).isEqualTo(1);
-        assertThat(err.toString()).startsWith("belay: there is no lab 'no-such-lab'");
+        assertThat(err.toString()).startsWith("belay: no lab named 'no-such-lab'");
     }
 
     @Test
     void aWrongWordEndsWith2() {
         assertThat(lab("cut", "alpha", "--direction", "up")).isEqualTo(2);
-        assertThat(err.toString()).contains("'up' is none of in, out, both");
+        assertThat(err.toString()).contains("'up' is not one of in, out, both");
     }
 }

@@ -48,7 +48,7 @@ class LabFaultTest extends StandInLabs {
             lab.killProcesses("bravo");
 
             until(() -> farewells(lab) > 0);
-            assertThatThrownBy(() -> lab.kill("alpha")).hasMessage("alpha is off already");
+            assertThatThrownBy(() -> lab.kill("alpha")).hasMessageContainingAll("alpha", "already off");
         }
     }
 
@@ -121,7 +121,7 @@ class LabFaultTest extends StandInLabs {
             lab.pause("bravo");
 
             assertThat(lab.status().nodes().get(1).state()).isEqualTo(State.PAUSED);
-            assertThat(LabApi.whyNotReady(lab.api("bravo"))).contains("does not answer");
+            assertThat(LabApi.whyNotReady(lab.api("bravo"))).contains("not responding");
 
             lab.resume("bravo");
 
@@ -183,7 +183,7 @@ class LabFaultTest extends StandInLabs {
             lab.heal("alpha");
             passes(lab, "5", true, true);
             assertThat(farewells(lab)).isZero();
-            assertThat(lab.lastLogLines("bravo", 100)).noneMatch(line -> line.contains("ended"));
+            assertThat(lab.lastLogLines("bravo", 100)).noneMatch(line -> line.contains("ended") || line.contains("exited"));
         }
     }
 

@@ -49,7 +49,7 @@ class LabPlanTest {
     void aSizeThatCannotBeIsRefused(int servers, int witnesses) {
         assertThatThrownBy(() -> LabPlan.nodes(servers, witnesses))
                 .isInstanceOf(LabException.class)
-                .hasMessageContaining("a lab has");
+                .hasMessageContaining("a lab must have");
     }
 
     @Test

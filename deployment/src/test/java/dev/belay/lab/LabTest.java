@@ -67,7 +67,7 @@ class LabTest extends StandInLabs {
         try (var lab = Lab.up(options(NAME))) {
             assertThatThrownBy(() -> Lab.up(options(NAME)))
                     .isInstanceOf(LabException.class)
-                    .hasMessageContaining("is up");
+                    .hasMessageContaining("already up");
             awaitAllReady(lab);
 
             Lab.up(options(NAME).withReplace(true));
@@ -111,9 +111,9 @@ class LabTest extends StandInLabs {
 
         assertThatThrownBy(() -> Lab.up(hopeless))
                 .isInstanceOf(LabException.class)
-                .hasMessageContaining("keeps ending")
+                .hasMessageContaining("keeps exiting")
                 .hasMessageContaining("no such thing")
-                .hasMessageContaining("ended with code 3");
+                .hasMessageContaining("code 3");
 
         assertThat(traces()).isEqualTo(before);
     }

@@ -27,6 +27,6 @@ class OtherWorkTest {
     void onlyMuchWorkOfOthersIsTold() {
         assertThat(OtherWork.told(0.9, 2)).isEmpty();
         assertThat(OtherWork.told(1.64, 2))
-                .contains("Other programs keep 1.6 of this machine's 2 processors busy.");
+                .hasValueSatisfying(text -> assertThat(text).contains("1.6", "2 CPUs"));
     }
 }

@@ -168,7 +168,7 @@ class PartFaultTest extends StandInLabs {
             var filler = Files.createDirectory(lab.disks("alpha").resolve("filler"));
 
             assertThatThrownBy(() -> lab.fail("alpha", PartFault.DISK_FULL))
-                    .hasMessageContaining("still has room");
+                    .hasMessageContaining("still free");
 
             assertThat(filler).doesNotExist();
             assertThat(lab.status().nodes().getFirst().broken()).isEmpty();
@@ -180,7 +180,7 @@ class PartFaultTest extends StandInLabs {
         try (var lab = Lab.up(options(NAME))) {
             assertThatThrownBy(() -> lab.fail("witness", PartFault.DISK_ERROR))
                     .isInstanceOf(LabException.class)
-                    .hasMessageContaining("witness has no disk of its own");
+                    .hasMessageContaining("witness has no dedicated VM disk");
             assertThat(lab.status().nodes().getLast().broken()).isEmpty();
         }
     }
@@ -216,7 +216,7 @@ class PartFaultTest extends StandInLabs {
             assertThat(lab.disks("alpha")).isEqualTo(lab.data("alpha"));
             assertThatThrownBy(() -> lab.fail("alpha", PartFault.DISK_ERROR))
                     .isInstanceOf(LabException.class)
-                    .hasMessageContainingAll("alpha has no disk of its own", "`mount");
+                    .hasMessageContainingAll("alpha has no dedicated VM disk", "`mount");
             // While it has an owner, nobody else removes it.
             lab.down();
         } finally {
