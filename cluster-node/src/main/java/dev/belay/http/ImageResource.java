@@ -94,7 +94,7 @@ final class ImageResource {
     private static String why(
             Map<ServerName, Map<String, String>> copies, ServerName server, ClusterImage image) {
         return copies.getOrDefault(server, Map.of())
-                .getOrDefault(image.reference(), "not downloaded yet");
+                .getOrDefault(image.reference(), "not transferred yet");
     }
 
     private List<VmName> users(ClusterImage image) {

@@ -191,7 +191,7 @@ final class SessionResource {
                         throw new ProblemException(
                                 Code.UNAUTHORIZED,
                                 "Incorrect user name or password. Nothing was changed.",
-                                "Try again. If you have not set a password yet, log in with your invitation code. An admin can look up user names: belay user list.");
+                                "Try again. If you have not set a password yet, choose \"Use an invitation code\" in the web console. An admin can look up user names: belay user list.");
                     }
                     guesses.right(name, address);
                     return carry(name, address, logIn(name, kept.orElseThrow(), attempt, word));

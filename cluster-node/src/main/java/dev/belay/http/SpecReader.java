@@ -423,7 +423,11 @@ final class SpecReader {
             return Optional.of(make.apply(text));
         } catch (IllegalArgumentException e) {
             var why = Faults.told(e);
-            fields.fault(field, Character.toLowerCase(why.charAt(0)) + why.substring(1) + proposal);
+            var clause =
+                    why.startsWith("VM")
+                            ? why
+                            : Character.toLowerCase(why.charAt(0)) + why.substring(1);
+            fields.fault(field, clause + proposal);
             return Optional.empty();
         }
     }

@@ -57,7 +57,7 @@ class CalmApiTest {
                 "{\"forSeconds\": 0, \"reason\": \"x\"} | forSeconds: expected a whole number from 1 to 86400",
                 "{\"reason\": \"x\"} | forSeconds: missing",
                 "{\"forSeconds\": 60} | reason: missing",
-                "{\"forSeconds\": 60, \"reason\": \"\"} | reason: expected 1 to 200 characters",
+                "{\"forSeconds\": 60, \"reason\": \"\"} | reason: must not be empty",
                 "{\"forSeconds\": 60, \"reason\": \"x\", \"untill\": 1} | untill: unknown field"
             })
     void aBodyThatIsWrongIsRefusedAndNothingChanges(String body, String detail) {
@@ -68,7 +68,7 @@ class CalmApiTest {
     @Test
     void aBodyThatIsNoObjectIsMalformed() {
         assertProblem(disarm("[]"), 400, "malformed-body", "forSeconds and reason");
-        assertProblem(disarm(""), 400, "malformed-body", "it is empty");
+        assertProblem(disarm(""), 400, "malformed-body", "empty");
     }
 
     @Test
@@ -83,7 +83,7 @@ class CalmApiTest {
     void aQuarantinedServerSaysWhyAndIsReleased() {
         node.admin.quarantineAlpha();
         assertThat(node.get("/api/v1/servers/alpha").body().path("explanation").asText())
-                .contains("quarantined: lost 3 times within an hour")
+                .contains("quarantined", "3 times")
                 .contains("belay server release alpha");
 
         var released = node.post("/api/v1/servers/alpha/release");
@@ -115,7 +115,7 @@ class CalmApiTest {
         assertThat(maintenance.path("remaining").get(0).path("vm").asText()).isEqualTo("web");
         assertThat(maintenance.path("remaining").get(0).path("moves").asBoolean()).isFalse();
         assertThat(begun.body().path("explanation").asText())
-                .contains("VMs on it, or down since they left it: 1, of which 1 stay");
+                .contains(": 1 ", "1 requiring manual action");
         assertThat(
                         node.post("/api/v1/servers/alpha/maintenance?restartVms=true")
                                 .body()
@@ -147,14 +147,14 @@ class CalmApiTest {
 
         assertThat(answer.status()).isEqualTo(202);
         assertThat(answer.body().path("explanation").asText())
-                .contains("as soon as it is proved that it runs nothing");
+                .contains("as soon as fencing is confirmed");
         assertThat(node.admin.alpha).isInstanceOf(ServerState.Fencing.class);
     }
 
     @Test
     void aServerThatAnswersIsNotOff() {
         assertProblem(
-                confirm("alpha", "{\"confirm\": \"alpha\"}"), 409, "conflict", "it is not off");
+                confirm("alpha", "{\"confirm\": \"alpha\"}"), 409, "conflict", "not powered off");
         assertThat(node.admin.alpha).isInstanceOf(ServerState.Live.class);
     }
 

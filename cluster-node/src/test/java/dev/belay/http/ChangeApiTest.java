@@ -118,11 +118,11 @@ class ChangeApiTest {
                         List.of());
         var refused = yaml("PUT", drive, "image: /srv/b.iso");
         assertThat(refused.status()).isEqualTo(422);
-        assertThat(detail(refused)).contains("Server alpha runs the VM", missing);
+        assertThat(detail(refused)).contains("Cannot insert", "server alpha", missing);
         assertThat(detail(yaml("PUT", drive, "image: b.iso"))).contains("absolute");
         assertThat(detail(yaml("PUT", drive, "{}"))).contains("image: missing");
         assertThat(detail(yaml("PUT", WEB + "/cdroms/cd", "image: /srv/a.iso")))
-                .contains("no CD drive 'cd'; it has: install");
+                .contains("no CD drive 'cd'", "install");
     }
 
     /** Only its files tell how large a disk is that began as an image. */
@@ -131,16 +131,16 @@ class ChangeApiTest {
         var image = spec(128, 64).replace("sizeMiB: 64", "image: /srv/web.raw");
         assertThat(yaml("POST", ALL, image).status()).isEqualTo(201);
         assertThat(node.post(WEB + "/stop").status()).isEqualTo(202);
-        assertThat(detail(yaml("PUT", WEB, spec(128, 64)))).contains("not known now");
+        assertThat(detail(yaml("PUT", WEB, spec(128, 64)))).contains("determine the size");
 
         node.admin.files.add(file("/legs/web/root.raw", false, 1));
         var smaller = yaml("PUT", WEB, spec(128, 63));
         assertThat(smaller.status()).isEqualTo(409);
-        assertThat(detail(smaller)).contains("'root' has 64 MiB", "Nothing was changed");
+        assertThat(detail(smaller)).contains("'root'", "64 MiB", "Nothing was changed");
 
         node.send("DELETE", WEB + "?force=true", "", "");
         var heir = yaml("POST", ALL + "?disks=kept", spec(128, 63));
-        assertThat(detail(heir)).contains("'root' has 64 MiB", "Nothing was changed");
+        assertThat(detail(heir)).contains("'root'", "64 MiB", "Nothing was changed");
         assertThat(yaml("POST", ALL + "?disks=kept&start=false", image).status()).isEqualTo(201);
         assertThat(yaml("PUT", WEB, spec(128, 64)).status()).isEqualTo(202);
     }
@@ -151,7 +151,7 @@ class ChangeApiTest {
         create("");
         var other = yaml("PUT", ALL + "/shop", spec(128, 64));
         assertThat(other.status()).isEqualTo(422);
-        assertThat(detail(other)).contains("name: expected 'shop'");
+        assertThat(detail(other)).contains("name:", "'shop'", "renamed");
     }
 
     @Test
@@ -170,13 +170,13 @@ class ChangeApiTest {
         var anew = create("");
         assertThat(anew.status()).isEqualTo(201);
         assertThat(anew.body().path("warnings").toString())
-                .contains("left mirrored disks: root, the newest on alpha", "--with-old-disks=e2");
+                .contains("orphaned disks: root", "alpha", "--with-old-disks=e2");
 
         node.send("DELETE", WEB + "?force=true", "", "");
-        assertThat(detail(create("?disks=kept"))).contains("say whose", "e2 (root", "e4 (root");
+        assertThat(detail(create("?disks=kept"))).contains("Select one", "e2 (root", "e4 (root");
         var heir = create("?disks=e2");
         assertThat(heir.status()).isEqualTo(201);
-        assertThat(heir.body().path("warnings").toString()).doesNotContain("mirrored disks");
+        assertThat(heir.body().path("warnings").toString()).doesNotContain("--with-old-disks");
         assertThat(create("?disks=old").status()).isEqualTo(400);
     }
 
@@ -186,13 +186,13 @@ class ChangeApiTest {
         var shop = spec(128, 64).replace("name: web", "name: shop");
         var early = yaml("POST", ALL + "?of=web", shop);
         assertThat(early.status()).isEqualTo(409);
-        assertThat(detail(early)).contains("'web' exists");
+        assertThat(detail(early)).contains("'web'", "needs its disks");
 
         node.send("DELETE", WEB + "?force=true", "", "");
         node.admin.files.add(file("/legs/web/root.raw", false, 1));
         assertThat(yaml("POST", ALL + "?of=web&start=false", shop).status()).isEqualTo(201);
         assertThat(disks().findValuesAsText("free")).containsExactly("false");
-        assertThat(disks().findValuesAsText("explanation").getFirst()).contains("'shop' goes on");
+        assertThat(disks().findValuesAsText("explanation").getFirst()).contains("'shop'", "when it starts");
     }
 
     private static DiskFile file(String path, boolean aside, long began) {
@@ -230,7 +230,7 @@ class ChangeApiTest {
 
         var own = remove("/legs/web/root.raw");
         assertThat(own.status()).isEqualTo(409);
-        assertThat(detail(own)).contains("A disk of VM 'web'", "Nothing was removed");
+        assertThat(detail(own)).contains("In use by VM 'web'", "Nothing was removed");
         assertThat(remove("/legs/web.before-e2/root.raw").status()).isEqualTo(200);
         assertThat(remove("/legs/web.before-e2/root.raw").status()).isEqualTo(404);
         assertThat(node.admin.files).hasSize(1);

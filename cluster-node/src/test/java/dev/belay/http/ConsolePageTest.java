@@ -93,11 +93,11 @@ class ConsolePageTest {
     void eachPageIsDrawn() {
         node.create("web");
 
-        awaitPage("", "Everything runs and is protected", "Server beta never joined", "<b>web</b>");
-        awaitPage("#/what-if/alpha", "If alpha dies now, nothing stays down", "boots");
-        awaitPage("#/new", "A new VM", "When something fails", "Create it");
-        awaitPage("#/vm/web", "web is protected", "Runs on server alpha.");
-        awaitPage("#/server/alpha", "alpha is up", "What if it dies now?");
+        awaitPage("", "running and protected", "beta has never joined", "<b>web</b>");
+        awaitPage("#/what-if/alpha", "If alpha fails", "no VM stays down", "restarts");
+        awaitPage("#/new", "Create a VM", "Protection level", ">Create</button>");
+        awaitPage("#/vm/web", "web is protected", "Running on server alpha");
+        awaitPage("#/server/alpha", "alpha is up", "What if it fails");
     }
 
     @Test

@@ -50,7 +50,7 @@ class EncryptionApiTest {
 
         assertProblem(node.post("/api/v1/servers/nobody/new-key"), 404, "server-not-found");
         assertProblem(
-                node.post("/api/v1/servers/alpha/new-key"), 409, "conflict", "beta would not");
+                node.post("/api/v1/servers/alpha/new-key"), 409, "conflict", "unreachable: beta");
         assertThat(node.admin.encryption().renewals()).isEmpty();
 
         node.admin.betaAnswers = true;
@@ -61,7 +61,7 @@ class EncryptionApiTest {
     @Test
     void onlyANodeThatIsOffCanHaveLostItsKey() {
         assertProblem(
-                node.send("DELETE", PATH + "?lostKey=alpha", "", ""), 409, "conflict", "answers");
+                node.send("DELETE", PATH + "?lostKey=alpha", "", ""), 409, "conflict", "alpha is reachable");
         assertProblem(
                 node.send("DELETE", PATH + "?lostKey=nobody", "", ""), 404, "server-not-found");
         node.admin.alphaAnswers = false;

@@ -96,7 +96,7 @@ class FirstStartTest {
                 .contains("ssh-keygen -y")
                 .doesNotContain("secret");
         assertThat(complaints("sshKeys", KEY + " a " + KEY)).contains("several keys");
-        assertThat(complaints("ssh_authorized_keys", KEY)).contains("write sshKeys");
+        assertThat(complaints("ssh_authorized_keys", KEY)).contains("use sshKeys");
         assertThat(complaints("address", "192.0.2.7")).contains("/24");
         assertThat(complaints("gateway", "192.0.2.1")).contains("cloudInit.address");
         assertThat(complaints("networkConfig", "ethernets: {}")).contains("version: 2");

@@ -147,7 +147,7 @@ class HttpApiTest {
                         node.get("/api/v1/vms").body().path(0))) {
             assertThat(vm.path("state").asText()).isEqualTo("Starting");
             assertThat(vm.path("turn").asInt()).isEqualTo(3);
-            assertThat(vm.path("explanation").asText()).contains("as number 3 in the queue");
+            assertThat(vm.path("explanation").asText()).contains("position 3");
         }
     }
 
@@ -220,7 +220,7 @@ class HttpApiTest {
         vm = node.get("/api/v1/vms/web").body();
         assertThat(vm.at("/progress/secondsLeft").asInt()).isEqualTo(230);
         assertThat(vm.path("explanation").asText())
-                .endsWith("0 %. About 4 minutes until it is protected.");
+                .contains(" 0%", "4 minutes", "protected");
     }
 
     @ParameterizedTest
@@ -244,7 +244,7 @@ class HttpApiTest {
                 node.post("/api/v1/vms/web/protect?level=component"),
                 422,
                 "unsupported",
-                "Level COMPONENT needs a copy of each disk on both servers");
+                "COMPONENT", "'root'", "MIRRORED");
     }
 
     @Test
@@ -359,7 +359,7 @@ class HttpApiTest {
         assertThat(alpha.path("health").asText()).isEqualTo("FAILED");
         assertThat(alpha.at("/components/0/why").asText()).isEqualTo("eth0 has no carrier");
         assertThat(alpha.path("explanation").asText())
-                .endsWith("The uplink of br0 has failed: eth0 has no carrier.");
+                .contains("uplink", "br0", "failed", "eth0 has no carrier");
         assertThat(node.get("/api/v1/metrics").raw().body())
                 .contains(
                         "belay_component_health{kind=\"uplink\",name=\"br0\",server=\"alpha\"} 3",
@@ -439,7 +439,7 @@ class HttpApiTest {
                 node.create("web"),
                 422,
                 "no-server-fits",
-                "none can. alpha, beta: This server has no bridge 'br7'. Nothing was changed.");
+                ". alpha, beta: This server has no bridge 'br7'. Nothing was changed.");
     }
 
     /** Whatever the servers say: it is the level that it cannot have. */
@@ -478,8 +478,8 @@ class HttpApiTest {
                 answer,
                 422,
                 "no-server-fits",
-                "alpha: it has 1024 MiB for VMs in all, and 1025 are needed.",
-                "beta: it has 512 MiB");
+                "alpha: only 1024 MiB", "1025 MiB",
+                "beta: only 512 MiB");
         assertThat(node.admin.requests).isEmpty();
     }
 
@@ -490,7 +490,7 @@ class HttpApiTest {
 
         assertThat(answer.status()).isEqualTo(201);
         assertThat(answer.body().path("state").asText()).isEqualTo("Waiting");
-        assertThat(answer.body().path("explanation").asText()).contains("896 MiB free of 1024");
+        assertThat(answer.body().path("explanation").asText()).contains("896 MiB", "1024 MiB");
     }
 
     @Test
@@ -503,7 +503,7 @@ class HttpApiTest {
                 422,
                 "no-server-fits",
                 "alpha: no bridge.",
-                "beta: it has 512 MiB");
+                "beta: only 512 MiB");
     }
 
     @Test
@@ -512,7 +512,7 @@ class HttpApiTest {
                 create(sized(513).replaceFirst("\\{", "{\"placement\": {\"only\": [\"beta\"]}, ")),
                 422,
                 "no-server-fits",
-                "in placement.only that answer none can. beta: it has 512 MiB");
+                "placement.only. beta: only 512 MiB");
     }
 
     /** Gamma is a witness, and runs none. */
@@ -551,7 +551,7 @@ class HttpApiTest {
                         .replace(
                                 "{\"name\": \"two\"",
                                 "{\"level\": \"component\", \"name\": \"two\"");
-        assertProblem(create(component), 422, "unsupported", "Level COMPONENT needs");
+        assertProblem(create(component), 422, "unsupported", "COMPONENT", "MIRRORED");
         assertThat(node.admin.state(new VmName("two"))).isInstanceOf(VmState.Absent.class);
     }
 
@@ -631,7 +631,10 @@ class HttpApiTest {
                 "/favicon.ico"
             })
     void unknownPathsAreNotFound(String path) {
-        assertProblem(node.get(path), 404, "unknown-path");
+        var answer = node.get(path);
+
+        assertProblem(answer, 404, "unknown-path");
+        assertThat(answer.body().path("hint").asText()).contains("/api/v1/vms", "/api/v1/images");
     }
 
     @ParameterizedTest

@@ -59,7 +59,7 @@ class ImageApiTest {
         assertThat(image.path("name").asText()).isEqualTo("debian");
         assertThat(image.path("servers").toString()).isEqualTo("[\"alpha\"]");
         assertThat(image.path("lacking").toString())
-                .isEqualTo("[{\"server\":\"beta\",\"why\":\"it has not come yet\"}]");
+                .isEqualTo("[{\"server\":\"beta\",\"why\":\"not transferred yet\"}]");
         assertThat(node.admin.asked.getLast().what()).isEqualTo("AddImage");
     }
 
@@ -116,17 +116,17 @@ class ImageApiTest {
                 422,
                 "invalid-spec",
                 "cdroms[0].image",
-                "no medium");
+                "not an ISO");
         assertProblem(
                 create("kind: shared, image: debian", ""),
                 422,
                 "invalid-spec",
-                "disks[0].kind: expected mirrored or ephemeral");
+                "disks[0].kind", "mirrored or ephemeral");
         assertProblem(
                 create("kind: mirrored, format: raw, image: debian", ""),
                 422,
                 "invalid-spec",
-                "leave format out");
+                "omit format");
     }
 
     @Test
@@ -135,7 +135,7 @@ class ImageApiTest {
         create("kind: mirrored, sizeMiB: 64", ", image: win.iso");
 
         assertProblem(
-                node.send("DELETE", PATH + "/win.iso", "", ""), 409, "conflict", "VM web names it");
+                node.send("DELETE", PATH + "/win.iso", "", ""), 409, "conflict", "in use", "VM web");
 
         assertThat(node.send("DELETE", "/api/v1/vms/web/cdroms/cd", "", "").status())
                 .isEqualTo(202);
@@ -156,7 +156,7 @@ class ImageApiTest {
         node.admin.meanwhile = () -> node.admin.tell(db.name(), new VmInput.Create(db, false));
 
         assertProblem(
-                node.send("DELETE", PATH + "/win.iso", "", ""), 409, "conflict", "VM db names it");
+                node.send("DELETE", PATH + "/win.iso", "", ""), 409, "conflict", "in use", "VM db");
 
         assertThat(node.get(PATH).body().at("/0/name").asText()).isEqualTo("win.iso");
     }
@@ -168,7 +168,7 @@ class ImageApiTest {
         node.admin.cutOff = true;
 
         assertProblem(
-                node.send("DELETE", PATH + "/debian", "", ""), 503, "not-ready", "does not know");
+                node.send("DELETE", PATH + "/debian", "", ""), 503, "not-ready", "out of date");
 
         assertThat(node.get(PATH).body().at("/0/name").asText()).isEqualTo("debian");
     }
@@ -198,7 +198,7 @@ class ImageApiTest {
     @Test
     void aNameIsTakenUntilNoServerHasTheImage() {
         add("debian");
-        assertProblem(add("debian"), 409, "conflict", "There is an image 'debian' already");
+        assertProblem(add("debian"), 409, "conflict", "'debian'", "already exists");
 
         node.admin.copies = java.util.Map.of(FakeAdmin.BETA, java.util.Map.of());
 
@@ -213,8 +213,8 @@ class ImageApiTest {
                 400,
                 "invalid-parameter",
                 "absolute");
-        assertProblem(add("-debian"), 400, "invalid-parameter", "start with a letter or digit");
-        assertProblem(add("a%2Fb"), 400, "invalid-parameter", "start with a letter or digit");
+        assertProblem(add("-debian"), 400, "invalid-parameter", "letter or digit");
+        assertProblem(add("a%2Fb"), 400, "invalid-parameter", "letter or digit");
         assertProblem(
                 node.send("PUT", PATH + "/debian?from=/srv/a.txt", "", ""),
                 409,

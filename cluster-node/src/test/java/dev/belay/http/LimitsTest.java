@@ -20,10 +20,10 @@ class LimitsTest {
                     node.send("POST", "/api/v1/vms", "application/json", two),
                     409,
                     "too-many-vms",
-                    "2 VMs at most",
-                    "there are 1");
+                    "2 VMs",
+                    "already has 1");
             assertThat(node.create("db").status()).isEqualTo(201);
-            assertProblem(node.create("mail"), 409, "too-many-vms", "there are 2");
+            assertProblem(node.create("mail"), 409, "too-many-vms", "already has 2");
             assertThat(node.admin.vms()).hasSize(2);
         }
     }

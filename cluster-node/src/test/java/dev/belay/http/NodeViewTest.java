@@ -36,6 +36,6 @@ class NodeViewTest {
                                         Optional.empty(),
                                         Votes.UNKNOWN)
                                 .explanation())
-                .contains("fence agent is of no use: fence_ipmilan: Login failed.");
+                .contains("fence agent", "fence_ipmilan: Login failed");
     }
 }

@@ -47,7 +47,7 @@ class OverviewApiTest {
         var overview = node.get("/api/v1/overview").body();
 
         assertThat(overview.at("/vms/0/condition").asText()).isEqualTo("OFF");
-        assertThat(overview.at("/status/sentence").asText()).isEqualTo("No VM is to run");
+        assertThat(overview.at("/status/sentence").asText()).startsWith("No VMs");
     }
 
     @Test

@@ -265,7 +265,7 @@ class RolesTest {
                 .contains("cannot access", "52:54:00:00:00:01")
                 .doesNotContain("shop");
         assertThat(text(answer(create(spec.formatted("web2", 3)), LIMITED, ELSEWHERE)))
-                .contains("cannot access", "VM 'web1' has the address")
+                .contains("cannot access", "VM 'web1'", "address 192.0.2.7")
                 .doesNotContain("shop");
     }
 
@@ -278,7 +278,7 @@ class RolesTest {
                                 ContentTypes.APPLICATION_JSON,
                                 "{\"name\": \"ada\", \"password\": \"correct horse\"}");
 
-        assertThat(text(answer(login, "", ELSEWHERE))).contains("does not know yet");
+        assertThat(text(answer(login, "", ELSEWHERE))).contains("loading accounts");
     }
 
     private static String text(HttpResponse response) {

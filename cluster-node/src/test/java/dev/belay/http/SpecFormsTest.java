@@ -162,14 +162,14 @@ class SpecFormsTest {
             delimiter = '|',
             quoteCharacter = '`',
             value = {
-                "TABcpus: 2 | line 4 begins with a tab",
-                "NBSPcpus: 2 | line 4 has a non-breaking space",
-                "cpus:NBSP2 | line 4 has a non-breaking space",
-                "cpus: 2ZERO | line 4 has the invisible character U+200B",
-                "cpus: 2BELL | line 4 has the character U+0007",
-                "cpus: 2NEXTcpus: 3 | 'cpus' is there twice, in line 4 and in line 5",
+                "TABcpus: 2 | line 4 is indented with a tab",
+                "NBSPcpus: 2 | line 4 contains a non-breaking space",
+                "cpus:NBSP2 | line 4 contains a non-breaking space",
+                "cpus: 2ZERO | line 4 contains the invisible character U+200B",
+                "cpus: 2BELL | line 4 contains the invalid character U+0007",
+                "cpus: 2NEXTcpus: 3 | 'cpus' on lines 4 and 5",
                 "cpus: *number | undefined alias number (line 4",
-                "cpus: !include x | line 4 has !include",
+                "cpus: !include x | line 4 contains the unsupported tag !include",
             })
     void whatCannotBeReadIsNamedWithItsLine(String line, String told) {
         var odd =
@@ -198,7 +198,7 @@ class SpecFormsTest {
                                                                                 .StandardCharsets
                                                                                 .ISO_8859_1)))
                                 .why())
-                .contains("not UTF-8 text from line 5 on");
+                .contains("UTF-8", "line 5");
     }
 
     @Test
@@ -216,10 +216,10 @@ class SpecFormsTest {
         assertThat(faults)
                 .extracting(fault -> fault.field() + ": " + fault.why())
                 .containsExactly(
-                        "vcpus: unknown field; write cpus: 2",
-                        "memory: unknown field; write memoryMiB: 2048",
-                        "disk: unknown field; write disks: [{name: root, kind: mirrored, sizeMiB: 20480}]",
-                        "network: unknown field; write nics: [{bridge: br0}]");
+                        "vcpus: unknown field; use cpus: 2",
+                        "memory: unknown field; use memoryMiB: 2048",
+                        "disk: unknown field; use disks: [{name: root, kind: mirrored, sizeMiB: 20480}]",
+                        "network: unknown field; use nics: [{bridge: br0}]");
     }
 
     @Test
@@ -235,7 +235,7 @@ class SpecFormsTest {
                                 """);
 
         assertThat(faults).hasSize(5);
-        assertThat(faults).filteredOn(fault -> fault.why().contains("allowed here")).hasSize(2);
+        assertThat(faults).filteredOn(fault -> fault.why().contains("valid fields")).hasSize(2);
     }
 
     @Test

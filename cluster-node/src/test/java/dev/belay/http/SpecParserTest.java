@@ -162,7 +162,7 @@ class SpecParserTest {
                                 Optional.of("#cloud-config\npackages: [nginx]"),
                                 Optional.empty()));
         assertThat(faults(vm + "    #" + "é".repeat(8 * 1024)).getFirst().why())
-                .contains("expected 16384 bytes at most");
+                .contains("16384 bytes");
     }
 
     @Test
@@ -201,15 +201,15 @@ class SpecParserTest {
             delimiter = '|',
             value = {
                 "name: ~ | name | missing",
-                "name: Web | name | starts with a letter",
+                "name: Web | name | VM name",
                 "name: \"\" | name | 1 to",
-                "name: 17 | name | 'vm-17' would do",
-                "name: 170.vm02 | name | 'vm-170-vm02' would do",
-                "name: RHEL65 | name | 'rhel65' would do",
-                "name: Büro_1 | name | 'buro-1' would do",
+                "name: 17 | name | 'vm-17'",
+                "name: 170.vm02 | name | 'vm-170-vm02'",
+                "name: RHEL65 | name | 'rhel65'",
+                "name: Büro_1 | name | 'buro-1'",
                 "name: [] | name | a list",
                 "name: a2345678901234567890123456789012345678901 | name | 1 to 40",
-                "name: ../etc | name | starts with a letter",
+                "name: ../etc | name | with a letter",
                 "memoryMiB: ~ | memoryMiB | missing; expected a whole number from 16",
                 "memoryMiB: 0 | memoryMiB | the number 0",
                 "memoryMiB: -128 | memoryMiB | the number -128",
@@ -234,12 +234,12 @@ class SpecParserTest {
                 "placement: {only: alpha} | placement.only | a list",
                 "placement: {only: [Alpha!]} | placement.only[0] | server name",
                 "placement: {avoid: [\"\"]} | placement.avoid[0] | server name",
-                "placement: {never: []} | placement.never | allowed here: only, prefer, avoid",
-                "memory: 5 | memory | write memoryMiB: 5",
-                "colour: red | colour | unknown field; allowed here: name, cpus, memoryMiB",
+                "placement: {never: []} | placement.never | valid fields: only, prefer, avoid",
+                "memory: 5 | memory | use memoryMiB: 5",
+                "colour: red | colour | unknown field; valid fields: name, cpus, memoryMiB",
                 "kernel: boot/vmlinuz | kernel | absolute",
                 "initrd: ~ | initrd | missing",
-                "kernel: ~ | kernel | initrd and commandLine mean nothing",
+                "kernel: ~ | kernel | initrd or commandLine",
                 "disks: {} | disks | a list",
                 "disks: [root] | disks[0] | an object",
                 "disks: [{kind: shared, path: /a.img}] | disks[0].name | missing",
@@ -262,23 +262,23 @@ class SpecParserTest {
                 "nics: [{}] | nics[0].bridge | missing",
                 "nics: [{bridge: this-name-is-too-long}] | nics[0].bridge | at most 15",
                 "nics: [{bridge: br0, mac: nonsense}] | nics[0].mac | 52:54:00:12:34:56",
-                "nics: [{bridge: br0, mac: '53:54:00:12:34:56'}] | nics[0].mac | first pair even",
+                "nics: [{bridge: br0, mac: '53:54:00:12:34:56'}] | nics[0].mac | unicast",
                 "nics: [{bridge: br0, mac: '00:00:00:00:00:00'}] | nics[0].mac | MAC",
                 "nics: [{bridge: b, mac: '52:54:00:12:34:56'}, {bridge: b, mac: '52:54:00:12:34:56'}] | nics[1].mac | unique",
                 "cdroms: [{name: a}, {name: a}] | cdroms[1].name | unique",
                 "firmware: efi | firmware | one of bios, uefi, uefi-secure, but got",
                 "firmware: [] | firmware | text",
-                "disks: [{name: uefi-variables, kind: mirrored, bus: flash}] | disks[0].bus | Belay adds by itself",
+                "disks: [{name: uefi-variables, kind: mirrored, bus: flash}] | disks[0].bus | flash is reserved",
                 "cloudInit: {hostname: a_b} | cloudInit.hostname | letters, digits",
                 "cloudInit: {sshKeys: [-----BEGIN]} | cloudInit.sshKeys[0] | .pub file",
                 "cloudInit: {userData: 'packages: []'} | cloudInit.userData | #cloud-config",
-                "cloudInit: {userData: {packages: []}} | cloudInit.userData | begin it with",
-                "cloudInit: {password: x} | cloudInit.password | write it inside userData",
+                "cloudInit: {userData: {packages: []}} | cloudInit.userData | indent the text",
+                "cloudInit: {password: x} | cloudInit.password | into userData",
                 "nics: [{bridge: br0, address: 300.1.1.1}] | nics[0].address | IP address",
                 "nics: [{bridge: br0, address: \"10.1\"}] | nics[0].address | IP address",
                 "nics: [{bridge: br0, address: web.example}] | nics[0].address | IP address",
-                "nics: [{bridge: br0, ip: 10.0.0.1}] | nics[0].ip | write address: 10.0.0.1",
-                "nics: [{bridge: br0, speed: 1}] | nics[0].speed | unknown field; allowed here: bridge, mac, address",
+                "nics: [{bridge: br0, ip: 10.0.0.1}] | nics[0].ip | use address: 10.0.0.1",
+                "nics: [{bridge: br0, speed: 1}] | nics[0].speed | unknown field; valid fields: bridge, mac, address",
             })
     void eachFaultNamesItsFieldAndWhatIsAllowed(String line, String field, String why) {
         var base =

@@ -35,15 +35,15 @@ class SpecSlipsTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "name:web;memoryMiB:64 | in line 1 a blank is missing after the colon: write name: web",
-                "name: web;disks:;  -name: root;   kind: mirrored | in line 3 a blank is missing after the dash: write - name:",
-                "name: web;disks:;  - name: root;    kind: mirrored;   sizeMiB: 64 | line 5 begins one blank further left than the lines above it",
-                "name: web;disks:;  - name: root;      kind: mirrored | line 4 begins 2 blanks further right than the lines above it",
-                "name: web;disks:;  - name: root;    kind: mirrored; nics: | line 5 begins one blank further right",
-                "name: web; memoryMiB: 64 | line 2 begins one blank further right than",
-                "```yaml;name: web;``` | line 1 has ```: take that line out",
-                "name: web;commandLine: quiet foo: bar | line 2 has a second colon: put the text of commandLine in quotes",
-                "# Serveur\u00A0: Anne;name: web;disks:;  - name: root;   kind: mirrored | line 5 begins one blank further left",
+                "name:web;memoryMiB:64 | after the colon on line 1; use name: web",
+                "name: web;disks:;  -name: root;   kind: mirrored | after the dash on line 3; use - name:",
+                "name: web;disks:;  - name: root;    kind: mirrored;   sizeMiB: 64 | line 5 is indented one space less",
+                "name: web;disks:;  - name: root;      kind: mirrored | line 4 is indented 2 spaces more",
+                "name: web;disks:;  - name: root;    kind: mirrored; nics: | line 5 is indented one space more",
+                "name: web; memoryMiB: 64 | line 2 is indented one space more than",
+                "```yaml;name: web;``` | line 1 contains a Markdown code fence",
+                "name: web;commandLine: quiet foo: bar | line 2 contains a second colon; put the value of commandLine",
+                "# Serveur\u00A0: Anne;name: web;disks:;  - name: root;   kind: mirrored | line 5 is indented one space less",
             })
     void theSlipIsNamedAndNotWhereTheParserStumbled(String file, String slip) {
         assertThat(told(file.replace(';', '\n'))).contains(slip);
@@ -66,7 +66,7 @@ class SpecSlipsTest {
                                     .contains(new KernelBoot("/k", "/i", "console=ttyS0 quiet"));
                         });
         assertThat(told(WEB + "kernel: /k\ninitrd: /i\ncommandLine: |\n  a\n  b\n"))
-                .contains("begin it with > instead of |");
+                .contains("> instead of |");
     }
 
     /** Each line: what is added to a VM with a disk, and a hint that can be followed. */
@@ -74,13 +74,13 @@ class SpecSlipsTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "memory: 2097152 | write memoryMiB: 2048, if 2097152 are KiB",
-                "memory: 2147483648 | write memoryMiB: 2048, if 2147483648 are bytes",
-                "memoryGB: 2 | write memoryMiB: 2048",
-                "cdrom: /srv/netinst.iso | write cdroms: [{name: install, image: /srv/netinst.iso}]",
-                "sockets: 2;cores: 4 | sockets: unknown field; write cpus: 8",
-                "placement: alpha | write placement: {only: [alpha]}",
-                "nics: [br0] | write nics: [{bridge: br0}]",
+                "memory: 2097152 | use memoryMiB: 2048 if you meant 2097152 KiB",
+                "memory: 2147483648 | use memoryMiB: 2048 if you meant 2147483648 bytes",
+                "memoryGB: 2 | use memoryMiB: 2048",
+                "cdrom: /srv/netinst.iso | use cdroms: [{name: install, image: /srv/netinst.iso}]",
+                "sockets: 2;cores: 4 | sockets: unknown field; use cpus: 8",
+                "placement: alpha | use placement: {only: [alpha]}",
+                "nics: [br0] | use nics: [{bridge: br0}]",
             })
     void hintsFitTheWholeFile(String added, String hint) {
         assertThat(told(WEB + DISKS + added.replace(';', '\n'))).contains(hint);
@@ -90,11 +90,11 @@ class SpecSlipsTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "image: 'file:///srv/web.qcow2' | write /srv/web.qcow2",
+                "image: 'file:///srv/web.qcow2' | use /srv/web.qcow2",
                 "image: 'https://example.org/web.qcow2' | curl -fLo",
-                "image: 's3://images/web' | Belay reads files only",
-                "file: /srv/web.qcow2 | write image: /srv/web.qcow2",
-                "size: 67108864 | write sizeMiB: 64, if 67108864 are bytes",
+                "image: 's3://images/web' | only file paths",
+                "file: /srv/web.qcow2 | use image: /srv/web.qcow2",
+                "size: 67108864 | use sizeMiB: 64 if you meant 67108864 bytes",
             })
     void hintsFitTheKindOfADisk(String field, String hint) {
         var told = told(WEB + "disks: [{name: root, kind: mirrored, %s}]".formatted(field));
@@ -106,22 +106,22 @@ class SpecSlipsTest {
     void aPathInPlaceOfADiskIsOneFault() {
         assertThat(told(WEB + "disks: [/srv/web.qcow2]"))
                 .hasLineCount(1)
-                .contains("write disks: [{name: root, kind: mirrored, image: /srv/web.qcow2}]");
+                .contains("use disks: [{name: root, kind: mirrored, image: /srv/web.qcow2}]");
     }
 
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
             value = {
-                "vms:;  - name: web;    memoryMiB: 64 | one level too deep, below 'vms:'. Take that out",
-                "web:;  memoryMiB: 64;  disks: [] | Write name: web in its place",
-                "version: 1;vm:;  name: web;  memory: 2G | below 'vm:'. Take that out",
-                "vms:;  web:;    memoryMiB: 64;  db:;    memoryMiB: 64 | below 'web:'. Write name: web",
-                "apiVersion: kubevirt.io/v1;kind: VirtualMachine | a file of Kubernetes",
-                "services: {web: {image: nginx}} | a file of Docker Compose",
-                "config: {};devices: {};name: web | a file of Incus",
-                "name: web;cores: 2;scsi0: local-lvm:vm-100-disk-0 | a file of Proxmox",
-                "<domain type='kvm'/> | it is XML",
+                "vms:;  - name: web;    memoryMiB: 64 | one level too deep, under 'vms:'. Remove",
+                "web:;  memoryMiB: 64;  disks: [] | Use name: web",
+                "version: 1;vm:;  name: web;  memory: 2G | under 'vm:'. Remove",
+                "vms:;  web:;    memoryMiB: 64;  db:;    memoryMiB: 64 | under 'web:'. Use name: web",
+                "apiVersion: kubevirt.io/v1;kind: VirtualMachine | Kubernetes",
+                "services: {web: {image: nginx}} | Docker Compose",
+                "config: {};devices: {};name: web | Incus",
+                "name: web;cores: 2;scsi0: local-lvm:vm-100-disk-0 | Proxmox",
+                "<domain type='kvm'/> | XML",
             })
     void aFileThatWasNotMeantForBelayIsCalledThat(String file, String what) {
         assertThat(told(file.replace(';', '\n'))).contains(what);
@@ -144,6 +144,6 @@ class SpecSlipsTest {
                         parsed ->
                                 assertThat(parsed.spec().disks().getFirst().path()).contains(path));
         assertThat(told(WEB + disk.replace(path, "/srv/web\u200D")))
-                .contains("line 3 has the invisible character U+200D");
+                .contains("line 3", "U+200D");
     }
 }

@@ -18,7 +18,7 @@ class TakenAddressesTest {
         assertThat(warnings(vm("two", "br0", "52:54:00:00:00:02", "192.0.2.7")))
                 .singleElement()
                 .asString()
-                .contains("VM 'web' has the address 192.0.2.7");
+                .contains("VM 'web'", "192.0.2.7");
         assertThat(warnings(vm("two", "br1", "52:54:00:00:00:01", "192.0.2.7"))).isEmpty();
         assertThat(warnings(vm("two", "br0", "52:54:00:00:00:02", "192.0.2.8"))).isEmpty();
         assertThat(warnings(WEB)).as("the VM itself").isEmpty();

@@ -26,7 +26,7 @@ class VmCreationTest {
         node.create("web");
 
         var again = node.create("web");
-        assertProblem(again, 409, "name-taken", "already, as described");
+        assertProblem(again, 409, "name-taken", "same specification");
         assertThat(again.body().path("asDescribed").asBoolean()).isTrue();
 
         var other =
@@ -39,8 +39,8 @@ class VmCreationTest {
                 other,
                 409,
                 "name-taken",
-                "memoryMiB is 128, the specification says 256",
-                "nics[0].bridge is br0, the specification says br1");
+                "memoryMiB is 128 (requested: 256",
+                "nics[0].bridge is br0 (requested: br1");
         assertThat(other.body().path("asDescribed").asBoolean(true)).isFalse();
         assertThat(other.body().at("/differences/0/wished").asInt()).isEqualTo(256);
     }
@@ -82,7 +82,7 @@ class VmCreationTest {
 
         var answer = create("", "[%s, %s]".formatted(TestNode.spec("web"), other("db")));
 
-        assertProblem(answer, 409, "conflict", "None of the others was kept");
+        assertProblem(answer, 409, "conflict", "rolled back");
         assertThat(node.get("/api/v1/vms").body()).isEmpty();
         assertThat(node.admin.requests).noneMatch(VmInput.Start.class::isInstance);
     }
@@ -97,7 +97,7 @@ class VmCreationTest {
         var answer = create("", "[%s, %s]".formatted(TestNode.spec("web"), other("db")));
 
         assertThat(answer.body().path("detail").asText())
-                .contains("Whether this request made web is not known: look before you delete");
+                .contains("may not have created web", "before deleting");
         assertThat(node.admin.requests).noneMatch(VmInput.Delete.class::isInstance);
     }
 
@@ -122,7 +122,7 @@ class VmCreationTest {
         assertProblem(create("", text), 422, "invalid-spec", "{alpha=qcow2, beta=raw}");
 
         node.admin.obstacles = Map.of();
-        assertProblem(create("", text), 422, "invalid-spec", "no server answers");
+        assertProblem(create("", text), 422, "invalid-spec", "no server", "raw or qcow2");
         assertThat(create("", text.replace(".img", ".raw")).status()).isEqualTo(201);
     }
 
@@ -135,7 +135,7 @@ class VmCreationTest {
                 create("", TestNode.spec("db").replace("\"bridge\": \"br0\"", mac)),
                 422,
                 "invalid-spec",
-                "nics[0].mac: VM 'web' has 52:54:00:00:00:01 on br0");
+                "nics[0].mac: VM 'web'", "52:54:00:00:00:01 on br0");
     }
 
     @Test
@@ -146,12 +146,12 @@ class VmCreationTest {
                 create("", DISK.formatted("db", "shared", "/srv/./data.raw")),
                 422,
                 "invalid-spec",
-                "disks[0].path: the VM 'web' has this disk already");
+                "disks[0].path: VM 'web'", "two writers");
         assertProblem(
                 create("", DISK.formatted("db", "ephemeral", "/srv/data.raw")),
                 422,
                 "invalid-spec",
-                "the VM 'web' writes to this file");
+                "VM 'web' writes");
     }
 
     @Test
@@ -160,10 +160,10 @@ class VmCreationTest {
         create("?start=false", web);
         var rescue = create("", web.replace("web", "rescue"));
         assertThat(rescue.status()).isEqualTo(201);
-        assertThat(rescue.body().path("warnings").toString()).contains("a disk of the VM 'web'");
+        assertThat(rescue.body().path("warnings").toString()).contains("disk", "stopped VM 'web'");
 
         assertProblem(
-                node.post("/api/v1/vms/web/start"), 409, "conflict", "VM 'rescue' uses a disk");
+                node.post("/api/v1/vms/web/start"), 409, "conflict", "VM 'rescue'", "disks");
         node.post("/api/v1/vms/rescue/stop");
         assertThat(node.post("/api/v1/vms/web/start").status()).isEqualTo(202);
     }
