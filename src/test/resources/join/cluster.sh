@@ -138,14 +138,14 @@ on bravo "$belay" server remove alpha && exit 1 # it alone has the journal
 on alpha "$belay" server activate alpha
 join alpha witness --witness
 until_true 60 are alpha "alpha=up=true bravo=up=true witness=up=true"
-until_true 60 grep -q "voters are \[alpha, bravo.2, witness.3\]" "$folder/alpha.log"
+until_true 60 grep -q "Voters are now \[alpha, bravo.2, witness.3\]" "$folder/alpha.log"
 
 for process in $(ip netns pids "$id-alpha"); do kill -9 "$process"; done
 until_true 60 are bravo "alpha=fenced=true bravo=up=true witness=up=true"
 on bravo "$belay" server remove witness && exit 1 # dead alpha would vote alone
 join bravo delta --instead-of alpha
 until_true 60 are bravo "bravo=up=true delta=up=true witness=up=true"
-until_true 60 grep -qE "voters are \[bravo.2, delta.4, witness.3\]" "$folder/bravo.log" "$folder/witness.log"
+until_true 60 grep -qE "Voters are now \[bravo.2, delta.4, witness.3\]" "$folder/bravo.log" "$folder/witness.log"
 
 hears() { on delta timeout 1 bash -c 'exec 3<>/dev/tcp/10.77.0.12/7355' 2>"$folder/heard"; } # does bravo hear delta's machine?
 is_deaf() { ! hears; }

@@ -128,7 +128,7 @@ class BadInputTest {
                 ControlPlaneLossTest.spec("huge")
                         .replace("\"memoryMiB\": 64", "\"memoryMiB\": 4000000"),
                 422,
-                "4000000 are needed");
+                "4000000 MiB");
     }
 
     /** Each server has as much, but for what runs there. */
@@ -148,7 +148,7 @@ class BadInputTest {
                     var vm = cluster.vm("large");
                     assertThat(vm.path("state").asText()).isEqualTo("Waiting");
                     assertThat(vm.path("explanation").asText())
-                            .contains(whole + " are needed", "alpha", "bravo");
+                            .contains(whole + " MiB needed", "alpha", "bravo");
                 });
         List.of("large", "on-alpha", "on-bravo").forEach(cluster::delete);
     }

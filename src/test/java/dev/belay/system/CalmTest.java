@@ -82,7 +82,7 @@ class CalmTest {
                                 .allSatisfy(words ->
                                         assertThat(words)
                                                 .contains(
-                                                        "lost 3 times within an hour",
+                                                        "3 times within an hour",
                                                         "belay server release " + flapping)));
 
         cluster.create("any", TestVm.Disk.EPHEMERAL);
@@ -93,7 +93,7 @@ class CalmTest {
         assertThat(Api.call(cluster.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
         cluster.awaitRunning("picky");
         assertThat(cluster.server("picky")).isEqualTo(flapping);
-        awaitExplanation("picky", "lost often lately");
+        awaitExplanation("picky", "server is quarantined");
         cluster.tell(flapping, "/release");
         cluster.delete("picky");
     }

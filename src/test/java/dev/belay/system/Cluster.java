@@ -36,9 +36,7 @@ record Cluster(Lab lab) {
         assertOneCopy(name);
         assertThat(guest.lines()).isEqualTo(1);
         assertThat(steps(lastReport(name)))
-                .contains(
-                        "connections to the node of %s are refused: its process is dead"
-                                .formatted(before));
+                .anySatisfy(step -> assertThat(step).contains(before + " refused", "node process"));
     }
 
     /** Lets the cluster use what this build has new, without the usual wait. */

@@ -73,45 +73,45 @@ class ConsoleLabTest {
     @Test
     void aVmIsCreatedSurvivesItsServerAndIsTypedInto() throws IOException {
         open(WITNESS, "");
-        browser.choose("New VM");
+        browser.choose("Create VM");
         browser.fill("name", "web");
         browser.fill("memory", "64M");
         browser.fill("image", shouter().toString());
         browser.awaitTrue("document.querySelector('textarea').value.includes('memoryMiB: 64M')");
         photograph("new");
-        browser.choose("Create it");
+        browser.choose("Create");
         browser.awaitText("h1", "web is protected");
         var first = cluster.server("web");
         var second = cluster.other(first);
 
         browser.choose("Overview");
-        browser.awaitText("h1", "Everything runs");
+        browser.awaitText("h1", "All VMs are running");
         photograph("overview");
         browser.choose("What if");
         browser.awaitText(".tabs", first);
         browser.click(first);
-        browser.awaitText("main", "If %s dies now, nothing stays down".formatted(first), "boots");
+        browser.awaitText("main", "If %s fails now, no VM stays down".formatted(first), "restarts");
         photograph("what-if");
 
         open(WITNESS, "#/vm/web");
         browser.choose("Screen");
         typeIntoScreen("before");
         LAB.lab().kill(first);
-        browser.awaitText("main", "Runs on server " + second);
+        browser.awaitText("main", "Running on server " + second);
         typeIntoScreen("after");
         photograph("screen");
 
         browser.choose("web");
         browser.awaitText(
                 ".failover",
-                "It failed over from %s to %s".formatted(first, second),
-                "s in all",
-                "its lease was waited out",
-                "runs on " + second);
+                "failed over from %s to %s".formatted(first, second),
+                "s total",
+                "lease expired",
+                "running on " + second);
         photograph("vm");
         browser.choose("Serial console");
         browser.awaitText("vm-terminal", "AFTER");
-        browser.choose("Type there");
+        browser.choose("Capture keyboard");
         browser.type("<b>serial");
         browser.awaitText("vm-terminal", "<B>SERIAL");
         browser.press(Browser.CTRL, "]");
@@ -136,24 +136,24 @@ class ConsoleLabTest {
         browser.click("Serial console");
         browser.awaitText("vm-written", "BELAY-GUEST ENDING shop");
         browser.click("shop");
-        browser.click("Change…");
+        browser.click("Edit…");
         browser.fill("memoryMiB", "<i>much");
-        browser.click("Change");
+        browser.click("Save");
         browser.awaitText("dialog .refusal", "memoryMiB", "<i>much");
         photograph("change");
         browser.fill("memoryMiB", "160M");
         browser.fill("disk data", "96M");
-        browser.click("Change");
+        browser.click("Save");
         browser.awaitText("dl", "160 MiB", "mirrored, 96 MiB");
 
         order("Start");
         browser.awaitText("h1", "shop is protected");
         var first = cluster.server("shop");
-        order("Move");
-        browser.awaitText(".failover", "It moved from " + first, "in all");
-        browser.click("Change its level…");
+        order("Migrate");
+        browser.awaitText(".failover", "migrated from " + first, "s total");
+        browser.click("Change protection level…");
         browser.click("system");
-        browser.click("Change its level");
+        browser.click("Save");
         LAB.lab().awaitLockstep("shop", Cluster.PATIENCE);
         order("Switch over");
         awaitVm("/primary", first);
@@ -161,12 +161,12 @@ class ConsoleLabTest {
         order("Shut down");
         awaitVm("/state", "Stopped");
         order("Delete");
-        browser.awaitText("h1", "There is no VM named shop");
+        browser.awaitText("h1", "shop not found");
         browser.click("Overview");
         browser.click(first);
-        order("Empty it");
+        order("Enter maintenance mode");
         browser.awaitText("h1", "maintenance");
-        order("End the maintenance");
+        order("Exit maintenance mode");
         browser.awaitText("h1", first + " is up");
     }
 
@@ -177,7 +177,7 @@ class ConsoleLabTest {
         browser.fill("name", "half-typed");
 
         LAB.lab().crashForGood(WITNESS);
-        browser.awaitText(".old", "This node does not answer", "Ask another node");
+        browser.awaitText(".old", "not responding", "another node");
         browser.awaitText("main.stale h1", "Last known");
         photograph("cut-off");
         var elsewhere = browser.value("document.querySelector('.old a').href").asText();
@@ -223,7 +223,7 @@ class ConsoleLabTest {
         photograph("shutting-down");
         order("Power off");
         browser.awaitTrue(
-                "tabs.every((tab) => tab.document.body.innerText.includes('hung is off'))");
+                "tabs.every((tab) => tab.document.body.innerText.includes('hung is stopped'))");
     }
 
     private void open(String node, String page) {
@@ -246,7 +246,7 @@ class ConsoleLabTest {
     /** The guest tells on its serial line that it has the keys, and the picture shows them. */
     private void typeIntoScreen(String word) {
         browser.awaitTrue("document.querySelector('vm-screen')?.dataset.state === 'connected'");
-        browser.choose("Type there");
+        browser.choose("Capture keyboard");
         // The firmware swallows what is typed while it boots.
         await().atMost(Cluster.PATIENCE)
                 .pollInterval(Duration.ofSeconds(1))
@@ -260,7 +260,7 @@ class ConsoleLabTest {
         browser.type("m".repeat(20));
         browser.awaitTrue(BRIGHT + " > " + (before + 500));
         browser.press(Browser.CTRL, "]");
-        assertThat(browser.text(":focus")).isEqualTo("Type there");
+        assertThat(browser.text(":focus")).isEqualTo("Capture keyboard");
     }
 
     /** Takes pictures of the page as it is. In none may it be wider than its window. */

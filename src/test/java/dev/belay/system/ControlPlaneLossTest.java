@@ -158,7 +158,7 @@ class ControlPlaneLossTest {
     /** How often all that ran there had ended, and a majority knew it, before the node went. */
     private long ends(String server) {
         try (var lines = Files.lines(cluster.lab().log(server))) {
-            return lines.filter(line -> line.contains("nothing runs here any more")).count();
+            return lines.filter(line -> line.contains("no VMs are left")).count();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -33,7 +33,7 @@ class DockerTest {
             trap '[ $? = 0 ] || why' EXIT
             docker load --quiet -i %s/belay-*-docker.tar.gz
             compose up --detach 2>&1
-            until_so 'docker logs belay-guide 2>&1 | grep "power cut"'
+            until_so 'docker logs belay-guide 2>&1 | grep "docker kill"'
             docker exec belay-alpha belay vm create -f /usr/lib/belay/docker/hello.yaml --wait 2>&1
             until_so '[ -n "$(boot)" ] && belay vm list | grep "hello.*PROTECTED"'
             """

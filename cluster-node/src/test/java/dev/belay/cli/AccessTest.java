@@ -134,7 +134,7 @@ class AccessTest {
         try (var node = new Listener()) {
             var list = "vm list --api " + node.uri();
             assertThat(belay(list + " --token-file " + folder.resolve("none"))).isEqualTo(1);
-            assertThat(said.toString()).contains("cannot be read", "--token-file");
+            assertThat(said.toString()).contains("Cannot read", "--token-file");
 
             variables.put("BELAY_TOKEN", SECRET + "\n" + SECRET);
             assertThat(belay(list)).isEqualTo(1);
@@ -160,7 +160,7 @@ class AccessTest {
             assertThat(said.toString()).contains("--ca-file").doesNotContain("may or may not");
 
             assertThat(belay(list + " --ca-file " + own.key())).isEqualTo(1);
-            assertThat(said.toString()).contains("Expected certificates", "node.key");
+            assertThat(said.toString()).contains("trusted certificates", "node.key");
 
             variables.put("BELAY_CA_FILE", own.certificate().toString());
             assertThat(belay(list)).isZero();

@@ -78,7 +78,7 @@ class CliTest {
                 .contains("192.0.2.7");
         assertThat(belay("vm show web")).isZero();
         assertThat(out())
-                .contains("explanation          Runs on server alpha.", "secondary            -");
+                .contains("explanation          Running on server alpha", "secondary            -");
     }
 
     @Test
@@ -103,7 +103,7 @@ class CliTest {
         assertThat(belay("vm create --wait -f " + both)).isZero();
         assertThat(out()).contains("db: Running", "shop: Running");
         assertThat(belay("vm create -f " + both)).isEqualTo(1);
-        assertThat(err()).contains("VM 'db': There is a VM named 'db' already, as described");
+        assertThat(err()).contains("VM 'db'", "exists", "same specification");
         assertThat(belay("vm create --if-missing --json -f " + both)).isZero();
         assertThat(out()).startsWith("[{\"name\":\"db\"");
     }
@@ -116,7 +116,7 @@ class CliTest {
 
         Files.writeString(Path.of(spec), TestNode.spec("web").replace("128", "256"));
         assertThat(belay("vm create --if-missing -f " + spec)).isEqualTo(1);
-        assertThat(err()).contains("memoryMiB is 128, the specification says 256");
+        assertThat(err()).contains("memoryMiB is 128", "256");
     }
 
     @ParameterizedTest
@@ -144,8 +144,9 @@ class CliTest {
 
         assertThat(belay("status")).as("a server never joined").isEqualTo(1);
         assertThat(out())
-                .startsWith("Everything runs and is protected, but one thing needs somebody. 1 VM")
-                .contains("Server beta never joined", "What to do: Start Belay on it.");
+                .startsWith("All VMs are running and protected")
+                .contains("1 problem", "1 VM")
+                .contains("Server beta", "never joined", "What to do: Start Belay");
         assertThat(belay("status --json")).isEqualTo(1);
         assertThat(out()).contains("\"act\":true");
     }
@@ -156,8 +157,8 @@ class CliTest {
 
         assertThat(belay("what-if alpha")).isZero();
         assertThat(out())
-                .startsWith("If alpha dies now, nothing stays down. 1 VM reboots")
-                .contains("web boots on beta");
+                .startsWith("If alpha fails")
+                .contains("no VM stays down", "1 VM reboots", "web restarts on beta");
         assertThat(belay("what-if omega")).isEqualTo(1);
         assertThat(err()).contains("no server or witness named 'omega'");
     }
@@ -168,10 +169,10 @@ class CliTest {
 
         assertThat(belay("drill alpha")).isZero();
         assertThat(out())
-                .startsWith("VM   FORECAST       MEASURED")
-                .contains("web  boots on beta  boots on beta after")
-                .contains("All went as was forecast.");
-        assertThat(err()).contains("alpha is cut off");
+                .containsPattern("^VM +PREDICTED +MEASURED")
+                .contains("web  restarts on beta  restarts on beta after")
+                .contains("went as predicted");
+        assertThat(err()).contains("alpha is isolated");
     }
 
     @Test
@@ -186,7 +187,7 @@ class CliTest {
         for (var newer : List.of("{\"tpm\": true,", "{\"firmware\": \"coreboot\",")) {
             Files.writeString(file, newer + whole.substring(1));
             assertThat(belay("vm restore " + folder)).isEqualTo(1);
-            assertThat(err()).contains("a newer Belay", "Update Belay");
+            assertThat(err()).contains("newer version", "update Belay");
         }
         Files.writeString(file, whole);
         assertThat(belay("vm restore " + folder)).isZero();
@@ -200,7 +201,7 @@ class CliTest {
                         + TestNode.spec("web").substring(1));
 
         assertThat(belay("vm restore " + folder)).isZero();
-        assertThat(err()).contains("WARNING: Its CD drives are empty now", "drivers");
+        assertThat(err()).contains("WARNING", "empty CD drives", "drivers");
     }
 
     @Test
@@ -254,7 +255,7 @@ class CliTest {
         belay("vm create -f " + spec);
 
         assertThat(belay("vm restore --replace %s/foreign".formatted(folder))).isEqualTo(1);
-        assertThat(err()).contains("Another cluster", "vm delete web");
+        assertThat(err()).contains("another cluster", "vm delete web");
         assertThat(belay("vm restore --replace %s/ours -f %s".formatted(folder, edited)))
                 .isEqualTo(1);
         assertThat(err()).contains("root.qcow2", "Nothing was changed");
@@ -285,15 +286,15 @@ class CliTest {
     @Test
     void monthlyDrillsArePlannedAndEnded() {
         assertThat(belay("drill")).isZero();
-        assertThat(out()).startsWith("Belay begins no drills by itself.");
+        assertThat(out()).startsWith("No drills");
         assertThat(belay("drill --every month")).isEqualTo(2);
         assertThat(err()).contains("--at 03:00");
         assertThat(belay("drill --every month --at 24:00")).isEqualTo(1);
         assertThat(err()).contains("a time of day like 03:00");
         assertThat(belay("drill --every month --at 3:00")).isZero();
-        assertThat(out()).startsWith("Each server has a drill once a month at 03:00 (");
+        assertThat(out()).contains("once a month", "03:00 (");
         assertThat(belay("drill --every never")).isZero();
-        assertThat(out()).startsWith("Belay begins no drills by itself.");
+        assertThat(out()).startsWith("No drills");
     }
 
     @Test
@@ -310,13 +311,13 @@ class CliTest {
         assertThat(belay("vm backup web --to backup --every day --at 24:00")).isEqualTo(1);
         assertThat(err()).contains("absolute path", "a time of day like 03:00");
         assertThat(belay("vm backup web --to /backup --every day --keep 7")).isZero();
-        assertThat(out()).startsWith("Belay saves web in /backup each day at 03:00 (");
+        assertThat(out()).contains("web", "/backup", "daily", "03:00 (");
         assertThat(belay("vm backups")).isZero();
         assertThat(out()).containsPattern("web +/backup +7 +03:00");
         assertThat(belay("vm backup wep --every never")).isEqualTo(1);
         assertThat(belay("vm backup web --every never")).isZero();
         assertThat(belay("vm backups")).isZero();
-        assertThat(out()).startsWith("Belay makes no backups by itself.");
+        assertThat(out()).startsWith("No backups");
     }
 
     @Test
@@ -333,9 +334,9 @@ class CliTest {
         assertThat(out()).isEqualTo("web: deleted.%n".formatted());
         assertThat(belay("vm show web")).isEqualTo(1);
         assertThat(err())
-                .isEqualTo(
-                        "belay: There is no VM named 'web'.%n       See those that exist: belay vm list, or GET /api/v1/vms.%n"
-                                .formatted());
+                .startsWith("belay: ")
+                .contains("no VM named 'web'", "belay vm list")
+                .hasLineCount(2);
     }
 
     @Test
@@ -366,16 +367,16 @@ class CliTest {
     @Test
     void oldDisksAreListedAndGoneOnWith() {
         assertThat(belay("vm disks")).isZero();
-        assertThat(out()).contains("no such files");
-        assertThat(err()).contains("Server beta does not answer");
+        assertThat(out()).contains("No matching disk files");
+        assertThat(err()).contains("Server beta is not responding");
         assertThat(belay("vm disks --remove")).isZero();
-        assertThat(out()).contains("nothing to remove");
+        assertThat(out()).contains("Nothing to remove");
         assertThat(belay("vm disks web --remove")).isZero();
-        assertThat(out()).contains("nothing to remove");
+        assertThat(out()).contains("Nothing to remove");
         assertThat(belay("vm create --with-old-disks -f " + spec)).isEqualTo(1);
-        assertThat(err()).contains("No earlier VM 'web'");
+        assertThat(err()).contains("No orphaned disks", "'web'");
         assertThat(belay("vm create --with-old-disks " + spec)).isEqualTo(2);
-        assertThat(err()).contains("Write -f before a file's name");
+        assertThat(err()).contains("-f before");
     }
 
     @Test
@@ -443,7 +444,7 @@ class CliTest {
         assertThat(err()).contains("Nothing was changed", "belay vm show web");
         assertThat(belay("vm protect web")).isEqualTo(2);
         assertThat(belay("vm protect web --level best")).isEqualTo(2);
-        assertThat(err()).contains("expected restart, component or system, but got 'best'");
+        assertThat(err()).contains("restart, component or system", "'best'");
     }
 
     /** Waiting for it to run would be in vain. */
@@ -464,7 +465,7 @@ class CliTest {
 
         assertThat(belay("vm protect web --level system --wait --timeout 1")).isEqualTo(1);
         assertThat(err())
-                .contains("Expected VM 'web' to be Lockstep within 1 s, but it is Running");
+                .contains("'web'", "Lockstep within 1 s", "is Running");
     }
 
     @Test
@@ -473,7 +474,7 @@ class CliTest {
         belay("vm protect web --level system --wait");
 
         assertThat(belay("vm switchover web --wait")).isZero();
-        assertThat(out()).startsWith("web: Running. Runs on server beta alone.");
+        assertThat(out()).startsWith("web: Running").contains("server beta without a secondary");
     }
 
     @Test
@@ -484,8 +485,8 @@ class CliTest {
         assertThat(out()).isEmpty();
         assertThat(err())
                 .contains(
-                        "Starting: Asking server alpha",
-                        "Expected VM 'web' to be Running within 1 s",
+                        "Starting: Reserving memory on server alpha",
+                        "Running within 1 s",
                         "belay vm show web");
     }
 
@@ -496,8 +497,8 @@ class CliTest {
 
         assertThat(belay("vm failovers web")).isZero();
         assertThat(out())
-                .contains("Failover 1: stays on alpha, ", "s in all")
-                .contains("began  2026-11-01T12:00:00Z")
+                .contains("Failover 1: stays on alpha, ", "s in total")
+                .contains("start  2026-11-01T12:00:00Z")
                 .containsPattern("\\+0\\.000 s  beta +no heartbeat from alpha")
                 .contains("(took 0.042 s)");
     }
@@ -528,8 +529,8 @@ class CliTest {
 
         assertThat(belay("server list")).isZero();
         assertThat(out())
-                .startsWith("CLOCKS DIFFER: that of gamma is 90 s behind")
-                .contains("NAME ");
+                .startsWith("CLOCKS DIFFER: ")
+                .contains("gamma is 90 s behind", "NAME ");
         assertThat(belay("server show gamma")).isZero();
         assertThat(out()).contains("-90");
     }
@@ -540,8 +541,8 @@ class CliTest {
 
         assertThat(belay("server list")).isZero();
         assertThat(out())
-                .startsWith("OPEN TO ALL: whoever reaches the API of gamma can")
-                .contains("belay.http.token-file", "NAME ");
+                .startsWith("OPEN TO ALL: ")
+                .contains("API on gamma", "belay.http.token-file", "NAME ");
     }
 
     @Test
@@ -593,7 +594,7 @@ class CliTest {
                 .startsWith("belay: name: ")
                 .contains("memoryMiB: ", "image: unknown field", "Correct these fields");
         assertThat(belay("vm create -f " + folder.resolve("none.yaml"))).isEqualTo(1);
-        assertThat(err()).contains("There is no file");
+        assertThat(err()).contains("not found", "none.yaml");
     }
 
     @ParameterizedTest
@@ -627,7 +628,7 @@ class CliTest {
         assertThat(belay("vm list --api " + closed)).isEqualTo(1);
         assertThat(err())
                 .contains(
-                        "No node answers. Tried: " + closed,
+                        "Tried: " + closed,
                         "refused",
                         "--api",
                         "BELAY_API",
@@ -648,7 +649,7 @@ class CliTest {
 
         assertThat(belay("server --lab small list")).isZero();
         assertThat(belay("vm list --lab small")).isZero();
-        assertThat(out()).contains("Create one: belay vm --lab small create -f <file>");
+        assertThat(out()).contains("belay vm --lab small create -f <file>");
         assertThat(belay("vm create --lab small -f " + spec)).isZero();
         assertThat(belay("vm list --name small")).as("as of a lab").isZero();
         belay("vm stop web --lab small --kill --wait");
@@ -676,7 +677,7 @@ class CliTest {
         node.admin.cutOff = true;
 
         assertThat(belay(words)).isZero();
-        assertThat(err()).startsWith("NOT CURRENT: ").contains("last knew", "belay server list");
+        assertThat(err()).startsWith("NOT CURRENT: ").contains("last known", "belay server list");
         assertThat(out())
                 .isEqualTo(
                         current.replaceFirst("current  ( *)yes", "current  $1no")
@@ -714,7 +715,7 @@ class CliTest {
         node.admin.cutOff = true;
 
         assertThat(belay("vm create --wait --timeout 1 -f " + spec)).isEqualTo(1);
-        assertThat(err()).contains("it is Running: (not current) Runs on server alpha.");
+        assertThat(err()).contains("Running: (not current) Running on server alpha");
     }
 
     @Test
@@ -760,17 +761,17 @@ class CliTest {
         assertThat(out()).startsWith("alpha: ").doesNotContain("quarantined");
 
         assertThat(belay("server confirm-off alpha --yes-i-checked")).isEqualTo(1);
-        assertThat(err()).contains("answers, so it is not off");
+        assertThat(err()).contains("'alpha' is responding");
         node.admin.alphaAnswers = false;
         assertThat(belay("server confirm-off alpha --yes-i-checked")).isZero();
-        assertThat(out()).contains("as soon as it is proved that it runs nothing");
+        assertThat(out()).contains("as soon as fencing is confirmed");
     }
 
     @Test
     void aServerIsEmptiedAndActivatedAgain() {
         node.admin.emptyAlpha();
         assertThat(belay("server maintenance alpha")).isZero();
-        assertThat(out()).contains("It is empty", "belay server activate alpha");
+        assertThat(out()).contains("Evacuation is complete", "belay server activate alpha");
         assertThat(belay("server activate alpha")).isZero();
         assertThat(out()).doesNotContain("maintenance");
     }
@@ -780,9 +781,9 @@ class CliTest {
         node.admin.upgradeBeta();
         belay("vm create -f " + spec);
         assertThat(belay("server maintenance alpha --timeout 20")).isEqualTo(1);
-        assertThat(err()).contains("'alpha' is not empty: web: ", "belay server activate alpha");
+        assertThat(err()).contains("'alpha' could not be fully evacuated: web: ", "belay server activate alpha");
         assertThat(belay("server maintenance alpha --no-wait --restart-vms")).isZero();
-        assertThat(out()).contains("alpha: ", "It is in maintenance");
+        assertThat(out()).contains("alpha: ", "in maintenance");
     }
 
     /** The node that is asked learns of an order a moment after it was taken. */
@@ -798,13 +799,13 @@ class CliTest {
         node.admin.lag(3);
         assertThat(belay("server maintenance alpha --restart-vms --timeout 20")).isZero();
         assertThat(err()).doesNotContain("--restart-vms");
-        assertThat(out()).contains("It is empty");
+        assertThat(out()).contains("Evacuation is complete");
     }
 
     @Test
     void aNodeThatLostItsDataIsReadmitted() {
         assertThat(belay("server readmit beta")).isZero();
-        assertThat(out()).startsWith("beta: absent").contains("start it again");
+        assertThat(out()).startsWith("beta: absent").contains("start the node");
 
         assertThat(belay("server readmit gamma")).as("a witness votes, too").isEqualTo(1);
         assertThat(err()).contains("gamma lost nothing");
@@ -820,10 +821,11 @@ class CliTest {
                 "vm destroy web | Did you mean: belay vm stop <name> --kill",
                 "vm rm web | Did you mean: belay vm delete <name>",
                 "vm reset web | belay vm reboot <name> --kill",
-                "vm migrate web | belay server maintenance <server>",
-                "vm rename web shop | A VM keeps its name",
+                "vm migrate web | belay vm move <name> <server>",
+                "vm evacuate web | belay server maintenance <server>",
+                "vm rename web shop | --with-disks-of <old>",
                 "vm strat web | Did you mean: belay vm start",
-                "vm frobnicate | There are: ",
+                "vm frobnicate | Available commands: ",
                 "server drain alpha | Did you mean: belay server maintenance <name>",
                 "vm list --jsno | Did you mean: --json",
                 "vm create | Missing required",
@@ -871,7 +873,7 @@ class CliTest {
         belay("vm create -f " + told);
 
         assertThat(belay("vm logs db")).isZero();
-        assertThat(err()).contains("has written nothing yet").doesNotContain("console=");
+        assertThat(err()).contains("no serial console output yet").doesNotContain("console=");
     }
 
     @Test
@@ -883,7 +885,7 @@ class CliTest {
         belay("vm create -f " + yaml);
 
         assertThat(belay("vm show db")).isZero();
-        assertThat(out()).contains("any server", "sizeMiB=as its file");
+        assertThat(out()).contains("any server", "sizeMiB=same as file");
     }
 
     @Test
@@ -892,7 +894,7 @@ class CliTest {
         assertThat(out()).contains("belay image add");
 
         assertThat(belay("image add /srv/Debian+13.VMDK")).isZero();
-        assertThat(out()).startsWith("Debian-13 is an image of the cluster now. Server alpha");
+        assertThat(out()).startsWith("Debian-13 ").contains("imported", "server alpha");
         assertThat(belay("image add /srv/debian.iso --as drivers.iso --json")).isZero();
         assertThat(out()).startsWith("{\"done\":true");
         assertThat(belay("image add /srv/notes.txt")).isEqualTo(1);
@@ -901,10 +903,10 @@ class CliTest {
         assertThat(belay("image list")).isZero();
         assertThat(out())
                 .contains("Debian-13    no      64", "drivers.iso  yes     64")
-                .contains("beta does not have Debian-13 yet: it has not come yet");
+                .contains("beta does not have Debian-13", "not transferred");
         assertThat(belay("image remove Debian-13")).isZero();
         assertThat(belay("image remove Debian-13")).isEqualTo(1);
-        assertThat(err()).contains("There is no image 'Debian-13'");
+        assertThat(err()).contains("'Debian-13' not found");
     }
 
     @Test

@@ -57,7 +57,7 @@ class LoginTest {
     /** A connection has 5 s, and this machine may stand still for longer: then nothing was sent. */
     private int belay(String typed, String... words) {
         int status = once(typed, words);
-        while (said.toString().contains("let nobody connect in time")) {
+        while (said.toString().contains("connection timed out")) {
             status = once(typed, words);
         }
         return status;
@@ -97,16 +97,16 @@ class LoginTest {
         assertThat(said.toString()).contains("8 characters");
         assertThat(belay("correct horse\n", "login", address, word)).isZero();
         assertThat(said.toString())
-                .contains("You are ada, operator of web*, on this machine for 30 days.");
+                .contains("ada, operator of web*", "30 days");
 
         assertThat(belay("", "vm", "start", "shop")).isEqualTo(1);
-        assertThat(said.toString()).contains("'shop' is none of yours");
+        assertThat(said.toString()).contains("access to VM 'shop'");
         var kept = home.resolve(".config/belay/logins.json");
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(kept)))
                 .isEqualTo("rw-------");
         assertThat(Files.readString(kept)).doesNotContain("correct horse", word);
         assertThat(belay("another horse\n", "login", address, word)).isEqualTo(1);
-        assertThat(said.toString()).contains("was used");
+        assertThat(said.toString()).contains("already been used");
     }
 
     /** The console sends what a person pastes, as it is. */
@@ -116,7 +116,7 @@ class LoginTest {
                 "%s",
                 "%s.6fz1-0aaa-1bbb-2ccc-3ddd-4eee-5fff-6ggg",
                 " belay login 10.0.0.11:7350 %s.6fz1-0aaa-1bbb-2ccc-3ddd-4eee-5fff-6ggg ",
-                "ada logs in with this, once, within a day:  belay login 10.0.0.11:7350 %s.6fz1"
+                "ada can use this invitation once, within 24 hours:  belay login 10.0.0.11:7350 %s.6fz1"
             })
     void theApiTakesAnInvitationAsItWasPrinted(String pasted) throws Exception {
         var answer = firstLogin(pasted.formatted(node.invite("ada")));
@@ -156,9 +156,9 @@ class LoginTest {
             var word = secure.invite("ada");
 
             assertThat(belay("correct horse\n", "login", address, word)).isEqualTo(1);
-            assertThat(said.toString()).contains("nobody vouches for", "--fingerprint");
+            assertThat(said.toString()).contains("untrusted certificate", "--fingerprint");
             assertThat(belay("correct horse\n", "login", address, word + ".other")).isEqualTo(1);
-            assertThat(said.toString()).contains("not the one that you were given");
+            assertThat(said.toString()).contains("fingerprint mismatch");
 
             var full = word + "." + certificate.fingerprint();
             assertThat(belay("correct horse\n", "login", address, full)).isZero();
@@ -172,7 +172,7 @@ class LoginTest {
                     kept,
                     Files.readString(kept).replace(certificate.fingerprint().toString(), "other"));
             assertThat(belay("correct horse\n", "login", address, "--user", "ada")).isEqualTo(1);
-            assertThat(said.toString()).contains("another certificate", "--fingerprint");
+            assertThat(said.toString()).contains("certificate has changed", "--fingerprint");
         }
     }
 
@@ -184,7 +184,7 @@ class LoginTest {
 
         assertThat(belay("", "logout")).as(said.toString()).isZero();
         assertThat(belay("ada\nwrong horse\n", "login", address)).isEqualTo(1);
-        assertThat(said.toString()).contains("one of them is wrong");
+        assertThat(said.toString()).contains("Incorrect", "password");
         assertThat(belay("correct horse\n", "login", address, "--user", "ada")).isZero();
         assertThat(belay("", "vm", "list")).isZero();
     }
@@ -221,7 +221,7 @@ class LoginTest {
                                 token))
                 .isEqualTo(1);
         assertThat(said.toString())
-                .contains("This takes the role operator, and prometheus is viewer");
+                .contains("role operator", "prometheus", "viewer");
         assertThat(belay("", "token", "list", "--api", api)).isZero();
         assertThat(said.toString())
                 .contains("prometheus", "VIEWER")

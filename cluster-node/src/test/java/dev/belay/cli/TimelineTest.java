@@ -27,19 +27,19 @@ class TimelineTest {
     @Test
     void aMoveNamesBothServers() throws JsonProcessingException {
         assertThat(printed("\"beta\"", "7250"))
-                .startsWith("Failover 1: from alpha to beta, 7.250 s in all");
+                .startsWith("Failover 1: from alpha to beta, 7.250 s");
     }
 
     @Test
     void aRestartOnTheSameServerIsNoMove() throws JsonProcessingException {
         assertThat(printed("\"alpha\"", "700"))
-                .startsWith("Failover 1: stays on alpha, 0.700 s in all");
+                .startsWith("Failover 1: stays on alpha, 0.700 s");
     }
 
     @Test
     void oneThatGoesOnSaysSo() throws JsonProcessingException {
         assertThat(printed("null", "null"))
                 .startsWith("Failover 1: from alpha to ")
-                .contains("still going on");
+                .contains("in progress");
     }
 }

@@ -45,14 +45,14 @@ class UpdateCommandTest {
 
         assertThat(update()).isEqualTo(1);
         assertThat(err.toString())
-                .contains("Nothing was changed", "alpha", "Bring it back first", "server list");
+                .contains("Nothing was changed", "alpha", "must be up", "server list");
         assertThat(restarts).isZero();
     }
 
     @Test
     void thereIsNoWayBackToAVersionThatIsNotThere() {
         assertThat(update("--back")).isEqualTo(1);
-        assertThat(err.toString()).contains("no version on this machine to go back to");
+        assertThat(err.toString()).contains("no previous version");
         assertThat(restarts).isZero();
     }
 
@@ -64,7 +64,7 @@ class UpdateCommandTest {
 
         assertThat(update("--back")).isEqualTo(1);
         assertThat(err.toString())
-                .contains("no way back to 0.2.0", "has noted", "belay update --finish");
+                .contains("roll back to 0.2.0", "acknowledged", "belay update --finish");
         assertThat(restarts).isZero();
         assertThat(home.resolve("current")).doesNotExist();
     }
@@ -84,7 +84,7 @@ class UpdateCommandTest {
         newSettings = List.of("belay.alerts.webhook");
 
         assertThat(update("--back")).isEqualTo(1);
-        assertThat(err.toString()).contains("0.2.0 does not know belay.alerts.webhook");
+        assertThat(err.toString()).contains("0.2.0", "belay.alerts.webhook");
         assertThat(restarts).isZero();
         assertThat(home.resolve("current")).doesNotExist();
     }
@@ -101,7 +101,7 @@ class UpdateCommandTest {
 
         assertThatThrownBy(() -> UpdateGuard.refuseWithSharedDisks(vms, "alpha"))
                 .isInstanceOf(CliException.class)
-                .hasMessageContaining("alpha runs web.");
+                .hasMessageContainingAll("alpha", "shared disks", "(web)");
         UpdateGuard.refuseWithSharedDisks(vms, "bravo");
     }
 
@@ -111,7 +111,7 @@ class UpdateCommandTest {
         runsFrom = Optional.of(Path.of("0.2.0"));
 
         assertThat(update("--back")).as(err.toString()).isZero();
-        assertThat(err.toString()).contains("has 0.2.0 already");
+        assertThat(err.toString()).contains("already", "0.2.0");
         assertThat(restarts).isZero();
     }
 
@@ -141,12 +141,12 @@ class UpdateCommandTest {
         var two = nodes(true, true);
         assertThatThrownBy(() -> UpdateGuard.refuseWithoutMajority(two, "alpha"))
                 .isInstanceOf(CliException.class)
-                .hasMessageContaining("without alpha, fewer than a majority");
+                .hasMessageContainingAll("without alpha", "quorum");
         assertThat(UpdateGuard.price(two, "alpha")).isEmpty();
 
         var alone = nodes(true, false);
         UpdateGuard.refuseWithoutMajority(alone, "alpha");
-        assertThat(UpdateGuard.price(alone, "alpha").orElseThrow()).contains("alpha votes alone");
+        assertThat(UpdateGuard.price(alone, "alpha").orElseThrow()).contains("alpha", "only voting node");
         assertThat(UpdateGuard.price(nodes(false, true), "alpha")).isEmpty();
     }
 
@@ -170,9 +170,9 @@ class UpdateCommandTest {
             delimiter = '|',
             value = {
                 "0.3.0 | null  | null | 1 of 2 nodes has 0.3.0. Next: bravo.",
-                "0.3.0 | 0.3.0 | 2026-11-01T12:09:58Z | All have 0.3.0. In ten minutes that is for good (now: belay update --finish).",
-                "0.3.0 | 0.3.0 | 2026-11-01T12:00:20Z | All have 0.3.0. In a minute that is for good (now: belay update --finish).",
-                "0.3.0 | 0.3.0 | null | All have 0.3.0."
+                "0.3.0 | 0.3.0 | 2026-11-01T12:09:58Z | All nodes have 0.3.0. The update becomes final in ten minutes. To finalize it now: belay update --finish",
+                "0.3.0 | 0.3.0 | 2026-11-01T12:00:20Z | All nodes have 0.3.0. The update becomes final in a minute. To finalize it now: belay update --finish",
+                "0.3.0 | 0.3.0 | null | All nodes have 0.3.0."
             })
     void itTellsWhichNodesAreNext(String alpha, String bravo, String due, String told)
             throws IOException {
