@@ -65,7 +65,7 @@ class NodeIdentityTest {
                     .untilAsserted(() ->
                             assertThat(cluster.lab().lastLogLines(first, 10_000))
                                     .filteredOn(line ->
-                                            line.contains("member of the cluster, generation"))
+                                            line.contains("joined the cluster, generation"))
                                     .hasSize(starts)
                                     .allMatch(line -> line.endsWith("generation 1")));
             cluster.lab().awaitReady(first, Cluster.PATIENCE);
@@ -80,7 +80,7 @@ class NodeIdentityTest {
 
         assertThat(startAnother(server, server, Files.readString(cluster.lab().config(server))))
                 .as("with the same folder")
-                .contains("Another process uses the data folder");
+                .contains("Data directory", "in use by another process");
         assertThat(startAnother(server, server, elsewhere(server)))
                 .as("on the same machine, with a folder of its own")
                 .contains("Address already in use");
@@ -101,7 +101,7 @@ class NodeIdentityTest {
         try (var there = new OtherAddress(cluster.lab(), server, "witness")) {
             assertThat(startAnother(server, "witness", there.in(elsewhere(server))))
                     .as("with a vote")
-                    .contains("Expected the data of voter " + server, "a name of its own");
+                    .contains("voter " + server + " is missing", "unique name");
             var readmission = "/api/v1/servers/" + server + "/readmit";
             assertThat(Api.call(cluster.lab(), "POST", readmission, "").status())
                     .as("the server itself lost nothing")
@@ -113,7 +113,7 @@ class NodeIdentityTest {
                         .untilAsserted(() ->
                                 assertThat(cluster.lab().nodes())
                                         .anySatisfy(node ->
-                                                assertSaid(node, "calls itself " + server)));
+                                                assertSaid(node, "uses the name " + server)));
             } finally {
                 stranger.destroyForcibly().waitFor();
             }
@@ -131,9 +131,9 @@ class NodeIdentityTest {
         lab.kill(server);
         Files.move(lab.data(server), lab.data(server).resolveSibling("lost"));
         lab.start(server);
-        awaitSaid(server, "Expected the data of voter " + server);
-        awaitSaid(server, "ended with code 4; not starting it again");
-        assertSaid(server, "run 'belay server readmit " + server + "' against another node");
+        awaitSaid(server, "voter " + server + " is missing");
+        awaitSaid(server, "code 4; not restarting");
+        assertSaid(server, "belay server readmit " + server);
         create("meanwhile", server);
         assertUndisturbed("kept", running);
 
@@ -157,9 +157,9 @@ class NodeIdentityTest {
             cluster.lab().awaitReady(server, Cluster.PATIENCE);
 
             disk.fill();
-            var large = createLargeOnesUntil(server, "so this process ends: The disk with the");
-            awaitSaid(server, "ended with code 3; starting it again");
-            awaitSaid(server, "This voter does not start: the disk with the journal's folder");
+            var large = createLargeOnesUntil(server, "exiting: The disk");
+            awaitSaid(server, "code 3; restarting");
+            awaitSaid(server, "Voter cannot start because the disk");
             await().atMost(Cluster.PATIENCE)
                     .ignoreExceptions()
                     .untilAsserted(() ->
@@ -182,7 +182,7 @@ class NodeIdentityTest {
             assertUndisturbed("wet", running);
             assertThat(cluster.lab().lastLogLines(server, 10_000))
                     .as("it goes on where it is")
-                    .noneMatch(line -> line.contains("leaving to join anew"));
+                    .noneMatch(line -> line.contains("superseded this node's generation"));
             for (var vm : large) {
                 Api.call(cluster.lab(), "DELETE", "/api/v1/vms/" + vm + "?force=true", "");
             }
@@ -204,7 +204,7 @@ class NodeIdentityTest {
                             assertThat(cluster.lab().lastLogLines(server, 200))
                                     .anyMatch(line ->
                                             line.contains(
-                                                    "The lease terms of this server have changed, from 3000/500/250ms")));
+                                                    "changed from 3000/500/250ms")));
         } finally {
             Files.writeString(config, before);
             cluster.lab().kill(server);

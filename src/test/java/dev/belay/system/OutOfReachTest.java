@@ -129,7 +129,7 @@ class OutOfReachTest {
                                             .isEqualTo("frozen");
                                     assertThat(seen(server).path("explanation").asText())
                                             .contains(
-                                                    "More than half of the servers vanished at once");
+                                                    "Fencing is suspended", "more than half");
                                 }));
 
         SERVERS.forEach(LAB.lab()::heal);

@@ -56,11 +56,11 @@ class PackageTest {
         var shown = inside("belay demo");
 
         assertThat(shown)
-                .contains("Lines on its disk now: 20 of 20.")
-                .containsPattern("One connection, three power cuts, \\d{3,} replies: none lost")
-                .contains("Lines on its disk: 30 of 30.")
-                .containsPattern("The guest went on over the copy on \\w+, and runs there now")
-                .contains("The lab is removed");
+                .contains("failover: 20 of 20.")
+                .containsPattern("three power cuts.* \\d{3,} replies: none lost")
+                .contains("disk: 30 of 30.")
+                .containsPattern("from its mirror.* live-migrated to \\w+")
+                .contains("Removed the lab");
     }
 
     /** Without it a node that died takes much longer to be back. */
@@ -165,9 +165,9 @@ class PackageTest {
                         """);
 
         assertThat(shown)
-                .contains("0.2.0", "goes on, with all VMs")
-                .containsPattern("alpha is back with 0.3.0; its VM ran on")
-                .containsPattern("alpha is back with 0.2.0; its VM ran on");
+                .contains("0.2.0", "all VMs are still running")
+                .containsPattern("alpha .* 0.3.0; its VM kept running")
+                .containsPattern("alpha .* 0.2.0; its VM kept running");
     }
 
     /** Hints name pages of the manual, and these name the reference of all settings. */
@@ -199,6 +199,6 @@ class PackageTest {
                         """);
         assertThat(shown)
                 .contains("wireguard-tools v", "restart=0.")
-                .doesNotContain("wg is missing");
+                .doesNotContain("wg command is missing");
     }
 }

@@ -130,8 +130,8 @@ class ProcessLossTest {
         // seen.
         assertThat(cluster.steps(cluster.lastReport("orphan")))
                 .anyMatch(step ->
-                        step.contains("its leashes accept connections")
-                                || step.contains("nothing that Belay started lives there"));
+                        step.contains("watchdogs accept connections")
+                                || step.contains("no Belay processes"));
         cluster.lab().start(server);
         cluster.lab().awaitReady(server, Cluster.PATIENCE);
         cluster.delete("orphan");
@@ -150,7 +150,7 @@ class ProcessLossTest {
 
         assertThat(cluster.server("killed")).isEqualTo(server);
         assertThat(guest.lines()).isEqualTo(1);
-        assertThat(cluster.lastReport("killed").path("cause").asText()).contains("QEMU ended");
+        assertThat(cluster.lastReport("killed").path("cause").asText()).contains("QEMU exited");
         cluster.assertOneCopy("killed");
         cluster.delete("killed");
     }
@@ -165,7 +165,7 @@ class ProcessLossTest {
         cluster.awaitNewer("panics", epoch, guest);
 
         assertThat(guest.bootId()).isNotEqualTo(bootId);
-        assertThat(cluster.lastReport("panics").path("cause").asText()).contains("panicked");
+        assertThat(cluster.lastReport("panics").path("cause").asText()).contains("kernel panic");
         cluster.delete("panics");
     }
 

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 class RealClockTest {
     private static final String VM = "clock";
     private static final String PATH = "/api/v1/vms/" + VM;
-    private static final String TOLD = "does not set its clock";
+    private static final String TOLD = "guest clock has lost";
 
     /** A new copy of its disk and memory takes longer than that of the test guest. */
     private static final Duration A_LARGE_DISK = Duration.ofMinutes(5);

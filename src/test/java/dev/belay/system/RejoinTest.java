@@ -68,7 +68,7 @@ class RejoinTest {
 
         lab.heal("alpha");
 
-        awaitLogged("witness", "leaving to join theirs");
+        awaitLogged("witness", "a cluster without this node", "rejoin");
         await("the witness starts anew")
                 .atMost(Cluster.PATIENCE)
                 .ignoreExceptions()

@@ -33,9 +33,9 @@ class ReleasedAccountsTest {
                     assertThat(machines.run("alpha", "belay server list"))
                             .containsPattern("(?s)alpha .* up .*bravo .* up .*witness .* up "));
 
-            assertThat(logIn(machines, "ada", "correct horse")).contains("You are ada, admin");
+            assertThat(logIn(machines, "ada", "correct horse")).contains("ada, admin");
             assertThat(logIn(machines, "bob", "battery staple"))
-                    .contains("You are bob, operator of web*");
+                    .contains("bob, operator of web*");
             assertThatThrownBy(() -> logIn(machines, "ada", "battery staple"))
                     .hasMessageContaining("password");
 

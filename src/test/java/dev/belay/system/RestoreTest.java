@@ -72,7 +72,7 @@ class RestoreTest {
             onServers("umount --lazy " + target);
         }
         assertThat(Api.call(LAB.lab(), "POST", "/api/v1/vms/web/backup?to=" + target, "").detail())
-                .contains("not mounted", "--accept-mount");
+                .contains("Mount the backup storage", "--accept-mount");
         assertThat(target).isEmptyDirectory();
 
         var first = cluster.server("web");

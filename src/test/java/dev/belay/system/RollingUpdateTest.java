@@ -67,7 +67,7 @@ class RollingUpdateTest {
                 .containsEntry(WITNESS, present());
         var refused = call(first, "POST", "/api/v1/cluster/version/finish");
         assertThat(refused.status()).isEqualTo(409);
-        assertThat(refused.detail()).contains("All nodes need Belay").contains(second + " has");
+        assertThat(refused.detail()).contains("requires Belay", second + " has");
 
         // Each build places a VM, and the other one sees what becomes of it.
         LAB.lab().vm(TestVm.of("late").withLevel("component").withDisk(TestVm.Disk.MIRRORED));
@@ -155,6 +155,7 @@ class RollingUpdateTest {
         LAB.lab().awaitReady(Cluster.PATIENCE);
     }
 
+    /** The refusal comes from the old build, so it has the wording of that release. */
     private static void refusesTheOldBuild(String node) throws IOException {
         Files.delete(updated(node));
         LAB.lab().crash(node);

@@ -34,7 +34,7 @@ class SecureBootTest {
         var server = DebianServer.create(LAB.lab(), VM, "uefi-secure");
         assertSecure(server);
         assertThat(server.tell("/protect?level=system").detail())
-                .contains("cannot carry Secure Boot");
+                .contains("not support Secure Boot");
         assertThat(server.tell("/protect?level=component").status()).isEqualTo(202);
         server.awaitProtected();
         var first = cluster.server(VM);
@@ -47,7 +47,7 @@ class SecureBootTest {
         await().atMost(Cluster.PATIENCE)
                 .until(() ->
                         Files.readString(LAB.lab().log(first))
-                                .contains("its UEFI wrote a variable"));
+                                .contains("wrote a UEFI variable"));
         assertThat(cluster.server(VM)).isEqualTo(first);
         server.awaitProtected();
 

@@ -42,8 +42,8 @@ class ServerLossTest {
         assertThat(cluster.steps(report))
                 .anyMatch(step -> step.startsWith("no heartbeats from " + before))
                 .anyMatch(step -> step.startsWith("fenced " + before))
-                .anyMatch(step -> step.contains("its lease was waited out"))
-                .anyMatch(step -> step.startsWith("runs on " + cluster.other(before)));
+                .anyMatch(step -> step.contains("lease expired (waited"))
+                .anyMatch(step -> step.startsWith("running on " + cluster.other(before)));
         assertThat(
                         report.path("steps")
                                 .valueStream()
@@ -79,10 +79,10 @@ class ServerLossTest {
 
         cluster.assertMovedForRefusals("emptied", guest, before);
         assertThat(cluster.steps(cluster.lastReport("emptied")))
-                .anyMatch(step -> step.contains("nothing that Belay started lives there"))
+                .anyMatch(step -> step.contains("no Belay processes"))
                 .anyMatch(step -> step.startsWith("fenced " + before))
                 // Refusals are evidence and no proof.
-                .anyMatch(step -> step.contains("its lease was waited out"));
+                .anyMatch(step -> step.contains("lease expired (waited"));
         cluster.lab().start(before);
         cluster.lab().awaitReady(before, Cluster.PATIENCE);
         cluster.delete("emptied");

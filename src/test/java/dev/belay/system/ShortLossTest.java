@@ -136,7 +136,7 @@ class ShortLossTest {
                 .ignoreExceptions()
                 .untilAsserted(() ->
                         assertThat(cluster.node(server).path("explanation").asText())
-                                .contains("it has ended all that ran there")
+                                .contains("terminated all its VMs")
                                 .doesNotContain("maintenance"));
         cluster.lab().start(server);
         await("it takes VMs again")

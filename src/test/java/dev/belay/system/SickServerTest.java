@@ -53,7 +53,7 @@ class SickServerTest {
         }
         assertThat(guest.bootId()).as("never rebooted").isEqualTo(boot);
         assertThat(cluster.lastReport(VM).path("cause").asText())
-                .contains("the uplink of br0 has failed: up0 has no carrier");
+                .contains("br0 has failed", "up0 has no carrier");
 
         cluster.lab().repair(cutOff, PartFault.Part.UPLINK);
         await().atMost(Cluster.PATIENCE)

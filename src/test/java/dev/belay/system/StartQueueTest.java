@@ -63,7 +63,7 @@ class StartQueueTest {
                             .filter(vm -> vm.path("turn").isInt())
                             .peek(vm ->
                                     assertThat(vm.path("explanation").asText())
-                                            .contains("as number " + vm.path("turn").asInt()))
+                                            .contains("position " + vm.path("turn").asInt()))
                             .forEach(vm -> turns.add(vm.path("turn").asInt()));
                     return vms.valueStream()
                             .allMatch(vm ->

@@ -79,10 +79,10 @@ class UpdateTest {
             }
         }
 
-        assertThat(told.get(0)).contains("alpha is back with 0.3.0", "1 of 3 nodes has 0.3.0");
-        assertThat(told.get(2)).contains("All have 0.3.0. In ten minutes that is for good");
-        assertThat(told.get(5)).contains("witness is back with 0.2.0");
-        assertThat(String.join("", told)).contains("system has its second copy again");
+        assertThat(told.get(0)).contains("alpha restarted with 0.3.0", "1 of 3 nodes");
+        assertThat(told.get(2)).contains("All nodes have 0.3.0", "final in ten minutes");
+        assertThat(told.get(5)).contains("witness restarted with 0.2.0");
+        assertThat(String.join("", told)).contains("system is back in sync");
         guests.forEach((level, guest) ->
                 assertThat(guest.bootId()).as("boot of %s", level).isEqualTo(boots.get(level)));
         clients.forEach((level, client) ->

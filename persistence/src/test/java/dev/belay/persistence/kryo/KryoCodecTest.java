@@ -283,7 +283,7 @@ class KryoCodecTest {
         assertThatThrownBy(() -> OLDER.fromBytes(bytes, "test.Map/1"))
                 .isInstanceOf(NotSerializableException.class)
                 .hasMessageContaining("Expected 2 to 2 fields of Town, but got 3")
-                .hasMessageContaining("a newer version of Belay wrote it");
+                .hasMessageContaining("newer version");
     }
 
     @Test
@@ -301,7 +301,7 @@ class KryoCodecTest {
     void aComponentWithoutAVersionIsRefused() {
         assertThatThrownBy(() ->
                         mapsOf(new LaterTown("", 0, Optional.empty(), List.of("Main Street")), 3))
-                .hasMessageContaining("LaterTown is registered with 3 components, but has 4")
+                .hasMessageContainingAll("LaterTown", "3 components", "has 4")
                 .hasMessageContaining("cluster version " + ClusterVersion.NEWEST);
     }
 
@@ -395,7 +395,7 @@ class KryoCodecTest {
                         codec.fromBytes(
                                 Arrays.copyOf(bytes, bytes.length + 1), "test.Everything/1"))
                 .isInstanceOf(NotSerializableException.class)
-                .hasMessageContaining("1 bytes are left over");
+                .hasMessageContaining("1 trailing");
         assertThatThrownBy(() -> codec.fromBytes(bytes, "test.Everything/2"))
                 .isInstanceOf(NotSerializableException.class)
                 .hasMessageContaining("Unknown manifest 'test.Everything/2'");
@@ -426,7 +426,7 @@ class KryoCodecTest {
                                     r.part(200, Circle.class);
                                     r.part(200, Square.class);
                                 })))
-                .hasMessageContaining("Id 200");
+                .hasMessageContaining("ID 200");
         assertThatThrownBy(() ->
                         KryoCodec.of(
                                 List.of(r -> {
@@ -442,7 +442,7 @@ class KryoCodecTest {
                                 })))
                 .hasMessageContaining("registered twice");
         assertThatThrownBy(() -> KryoCodec.of(List.of(r -> r.part(99, Circle.class))))
-                .hasMessageContaining("id from 100");
+                .hasMessageContaining("start at 100");
         assertThatThrownBy(() -> KryoCodec.of(List.of(r -> r.part(200, Shape.class))))
                 .hasMessageContaining("a record or an enum");
     }

@@ -86,7 +86,7 @@ class FullDiskTest {
             }
             assertThatThrownBy(() -> get(peers.journal("a").append(event("vm|b", 1, LARGE))))
                     .isInstanceOf(JournalException.OutcomeUnknown.class)
-                    .hasMessageContaining("No quorum answered");
+                    .hasMessageContaining("No quorum");
             for (var name : List.of("b", "c")) {
                 start(peers, name);
                 await().atMost(PATIENCE).until(() -> heard(name, "obstacle").contains("is full"));
@@ -157,7 +157,7 @@ class FullDiskTest {
         await().atMost(PATIENCE)
                 .untilAsserted(() ->
                         assertThat(heard(name, "fatal"))
-                                .startsWith("The disk with the journal's folder "));
+                                .contains("cluster log", "is full"));
         assertThat(process.exitValue()).isEqualTo(3);
     }
 

@@ -209,7 +209,7 @@ class JournalLogicTest {
             assertThatThrownBy(() -> logic.apply(2, unknown))
                     .isInstanceOf(UnknownCommandException.class)
                     .hasMessageContaining("Unknown command 99")
-                    .hasMessageContaining("Install the version that the other nodes have");
+                    .hasMessageContainingAll("newer version", "Install");
             assertThatThrownBy(() -> apply(new Command.RaiseVersion(ClusterVersion.NEWEST + 1)))
                     .isInstanceOf(UnknownCommandException.class);
             assertThat(highest("vm|a")).isEqualTo(1);
@@ -273,7 +273,7 @@ class JournalLogicTest {
             assertThat(append("vm|a", 1, 1, grants(1)))
                     .isEqualTo(
                             new Reply.GuardRefused(
-                                    "Grants[server=alpha, incarnation=#1] does not hold: alpha is doubted"));
+                                    "Grants[server=alpha, incarnation=#1] does not hold: alpha is suspect"));
             assertThat(append("server|alpha", 3, 1, trusts(1))).isEqualTo(DONE);
             assertThat(renew(1)).isEqualTo(Verdict.GRANTED);
             assertThat(append("vm|a", 1, 1, grants(1))).isEqualTo(DONE);

@@ -45,7 +45,7 @@ class SetBackVoterTest {
 
             await().atMost(Peers.LONG)
                     .until(() -> Files.exists(peers.folder("b").resolve("was-set-back")));
-            assertThat(peers.journal("b").obstacle().orElseThrow()).contains("set back");
+            assertThat(peers.journal("b").obstacle().orElseThrow()).contains("rolled back");
             assertThat(peers.journal("b").booted(new ServerName("b"), UUID.randomUUID()))
                     .as("joins no cluster with what it has")
                     .failsWithin(Peers.LONG);
@@ -55,7 +55,7 @@ class SetBackVoterTest {
 
             // The others let it begin anew, and then it carries a majority again.
             await().atMost(Peers.LONG).until(() -> !peers.fatal.isEmpty());
-            assertThat(peers.fatal).singleElement().asString().contains("set back", "anew");
+            assertThat(peers.fatal).singleElement().asString().contains("rolled back", "resync");
             peers.stop("b");
             peers.start("b");
             await().atMost(Peers.LONG)
@@ -89,7 +89,7 @@ class SetBackVoterTest {
             peers.stop("b");
             peers.start("b");
 
-            assertThat(peers.journal("b").obstacle().orElseThrow()).contains("set back");
+            assertThat(peers.journal("b").obstacle().orElseThrow()).contains("rolled back");
             peers.start("a");
             write(peers.journal("c"), 2);
         }

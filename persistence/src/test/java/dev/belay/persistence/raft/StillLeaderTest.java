@@ -60,7 +60,7 @@ class StillLeaderTest {
                 assertThat(peers.journal(still).obstacle())
                         .get()
                         .asString()
-                        .contains("stands still");
+                        .contains("stalled");
             } finally {
                 thaw(peers, still);
             }

@@ -115,7 +115,7 @@ class StoredAppendsTest {
     void nothingIsAcknowledgedToALeaderOfAnotherTerm() throws Exception {
         term.set(TERM + 1);
 
-        assertFails(appended(7), "in a newer term than 3");
+        assertFails(appended(7), "past term 3");
     }
 
     @Test
@@ -126,7 +126,7 @@ class StoredAppendsTest {
 
         term.set(TERM + 1);
 
-        assertFails(answer, "in a newer term than 3");
+        assertFails(answer, "past term 3");
     }
 
     @Test

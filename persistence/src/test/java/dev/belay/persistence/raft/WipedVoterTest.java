@@ -174,7 +174,7 @@ class WipedVoterTest {
             awaitAllTakePart(peers);
             assertThatThrownBy(() -> get(peers.journal("a").readmit("b")))
                     .isInstanceOf(JournalException.Refused.class)
-                    .hasMessageContaining("lost nothing");
+                    .hasMessageContaining("still has its copy");
             assertThatThrownBy(() -> get(peers.journal("a").readmit("nobody")))
                     .isInstanceOf(JournalException.Refused.class);
             write(peers.journal("b"), 1);
