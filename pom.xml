@@ -9,7 +9,7 @@
   <version>${revision}</version>
   <packaging>pom</packaging>
   <name>Belay</name>
-  <description>Keeps virtual machines running when the servers under them fail</description>
+  <description>High availability and fault tolerance for KVM virtual machines</description>
   <licenses>
     <license>
       <name>Apache-2.0</name>

@@ -41,7 +41,7 @@ main() {
     lock debian
     if [ ! -e "$place/installer.iso" ]; then
       staging
-      quietly "making a medium of Debian's installer" "$belay_cache/installer.log" make_medium
+      quietly "building a Debian installer ISO" "$belay_cache/installer.log" make_medium
       publish "$belay_staging/medium" "$place"
     fi
   fi

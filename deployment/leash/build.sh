@@ -12,7 +12,7 @@ main() {
   if [ ! -x "$place/belay-leash" ]; then
     "$here/../setup/packages.sh"
     staging
-    quietly "compiling the leash" "$belay_cache/leash.log" \
+    quietly "compiling the watchdog" "$belay_cache/leash.log" \
       gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -o "$belay_staging/belay-leash" "$here/leash.c"
     chmod 755 "$belay_staging"
     publish "$belay_staging" "$place"

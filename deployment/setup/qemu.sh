@@ -44,7 +44,7 @@ keep_uefi() {
   for file in "${kept[@]}"; do others+=(! -name "$file"); done
   find "$belay_staging"/usr/share/{OVMF,ovmf,qemu/OVMF.fd} ! -type d "${others[@]}" -delete
   for file in "${kept[@]}"; do
-    [ -s "$belay_staging/usr/share/OVMF/$file" ] || die "Debian's package ovmf has no $file any more"
+    [ -s "$belay_staging/usr/share/OVMF/$file" ] || die "Debian's ovmf package no longer contains $file"
   done
 }
 

@@ -66,4 +66,15 @@ class FigureTest {
                 "ms",
                 IntStream.rangeClosed(1, values).mapToObj(i -> (double) i).toList());
     }
+
+    @Test
+    void theTableHasStandardTermsAndJsonKeepsTheReleasedNames() {
+        var figures =
+                List.of(
+                        Figure.of(
+                                "power of its server cut, it led the journal", "ms", List.of(1.0)));
+
+        assertThat(Figures.table(figures)).contains("power cut, Raft leader");
+        assertThat(Figures.json(figures)).contains("power of its server cut, it led the journal");
+    }
 }

@@ -224,7 +224,10 @@ class JudgeTest {
 
         @Test
         void anAcknowledgedLineThatIsNotThereIsLost() {
-            isBroken(with("c1-1"), RULE, "line 2 was acknowledged as 'c1-2', but the disk has nothing");
+            isBroken(
+                    with("c1-1"),
+                    RULE,
+                    "line 2 was acknowledged as 'c1-2', but the disk has nothing");
             isBroken(with(), RULE, "line 1 was acknowledged as 'c1-1'");
         }
 

@@ -43,8 +43,8 @@ class FounderLossTest {
         return LAB.lab().nodes().stream()
                 .filter(node ->
                         LAB.lab().lastLogLines(node, 10_000).stream()
-                                .anyMatch(line ->
-                                        line.contains("joined the cluster, generation 2")))
+                                .anyMatch(
+                                        line -> line.contains("joined the cluster, generation 2")))
                 .findFirst();
     }
 

@@ -64,8 +64,8 @@ class NodeIdentityTest {
             await().atMost(Cluster.PATIENCE)
                     .untilAsserted(() ->
                             assertThat(cluster.lab().lastLogLines(first, 10_000))
-                                    .filteredOn(line ->
-                                            line.contains("joined the cluster, generation"))
+                                    .filteredOn(
+                                            line -> line.contains("joined the cluster, generation"))
                                     .hasSize(starts)
                                     .allMatch(line -> line.endsWith("generation 1")));
             cluster.lab().awaitReady(first, Cluster.PATIENCE);
@@ -202,9 +202,8 @@ class NodeIdentityTest {
             await().atMost(Cluster.PATIENCE)
                     .untilAsserted(() ->
                             assertThat(cluster.lab().lastLogLines(server, 200))
-                                    .anyMatch(line ->
-                                            line.contains(
-                                                    "changed from 3000/500/250ms")));
+                                    .anyMatch(
+                                            line -> line.contains("changed from 3000/500/250ms")));
         } finally {
             Files.writeString(config, before);
             cluster.lab().kill(server);

@@ -128,8 +128,7 @@ class OutOfReachTest {
                                     assertThat(seen(server).path("state").asText())
                                             .isEqualTo("frozen");
                                     assertThat(seen(server).path("explanation").asText())
-                                            .contains(
-                                                    "Fencing is suspended", "more than half");
+                                            .contains("Fencing is suspended", "more than half");
                                 }));
 
         SERVERS.forEach(LAB.lab()::heal);

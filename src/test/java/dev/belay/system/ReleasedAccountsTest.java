@@ -34,8 +34,7 @@ class ReleasedAccountsTest {
                             .containsPattern("(?s)alpha .* up .*bravo .* up .*witness .* up "));
 
             assertThat(logIn(machines, "ada", "correct horse")).contains("ada, admin");
-            assertThat(logIn(machines, "bob", "battery staple"))
-                    .contains("bob, operator of web*");
+            assertThat(logIn(machines, "bob", "battery staple")).contains("bob, operator of web*");
             assertThatThrownBy(() -> logIn(machines, "ada", "battery staple"))
                     .hasMessageContaining("password");
 

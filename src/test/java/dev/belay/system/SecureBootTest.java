@@ -46,8 +46,7 @@ class SecureBootTest {
         assertThat(server.tell("/move?to=" + second).status()).isEqualTo(202);
         await().atMost(Cluster.PATIENCE)
                 .until(() ->
-                        Files.readString(LAB.lab().log(first))
-                                .contains("wrote a UEFI variable"));
+                        Files.readString(LAB.lab().log(first)).contains("wrote a UEFI variable"));
         assertThat(cluster.server(VM)).isEqualTo(first);
         server.awaitProtected();
 

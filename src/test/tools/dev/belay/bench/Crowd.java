@@ -92,8 +92,7 @@ final class Crowd {
         } catch (ExecutionException e) {
             throw new LabException("a client request failed: " + e.getCause(), e);
         } catch (CancellationException e) {
-            throw new LabException(
-                    "a client timed out after " + PATIENCE.toMinutes() + " min", e);
+            throw new LabException("a client timed out after " + PATIENCE.toMinutes() + " min", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new LabException("interrupted", e);

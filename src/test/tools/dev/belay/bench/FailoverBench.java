@@ -32,7 +32,10 @@ final class FailoverBench implements Callable<Integer> {
                     new Benchmark("qemu", "QEMU killed", ProcessLoss::qemu),
                     new Benchmark("node", "node process killed", ProcessLoss::node),
                     new Benchmark("server", "power cut", ServerLoss::powerCut),
-                    new Benchmark("server-fenced", "power cut, with fence agent", ServerLoss::powerCutFenced),
+                    new Benchmark(
+                            "server-fenced",
+                            "power cut, with fence agent",
+                            ServerLoss::powerCutFenced),
                     new Benchmark("processes", "all processes killed", ServerLoss::processes),
                     new Benchmark(
                             "processes-fenced",

@@ -18,16 +18,32 @@ final class Figures {
     static String table(List<Figure> figures) {
         var text = new StringBuilder();
         text.append(
-                ROW.formatted("MEASUREMENT", "MEDIAN", "P99", "MAX", "N", "TARGET", "P99 TARGET", "").strip());
+                ROW.formatted(
+                                "MEASUREMENT",
+                                "MEDIAN",
+                                "P99",
+                                "MAX",
+                                "N",
+                                "TARGET",
+                                "P99 TARGET",
+                                "")
+                        .strip());
         for (var figure : figures) {
             var bar = bar(figure, figure.bar());
             var p99Bar = bar(figure, figure.p99Bar());
             var row =
                     figure.values().isEmpty()
                             ? ROW.formatted(
-                                    figure.what(), "-", "-", "-", 0, bar, p99Bar, "not measured")
+                                    Labels.of(figure.what()),
+                                    "-",
+                                    "-",
+                                    "-",
+                                    0,
+                                    bar,
+                                    p99Bar,
+                                    "not measured")
                             : ROW.formatted(
-                                    figure.what(),
+                                    Labels.of(figure.what()),
                                     figure.text(figure.median()),
                                     figure.p99().isEmpty()
                                             ? "-"

@@ -129,7 +129,10 @@ final class LockstepLoss {
             inARow = inOneLab() ? 0 : inARow + 1;
         }
         if (inARow == GIVE_UP) {
-            plan.progress().say(GIVE_UP + " consecutive labs produced no results; skipping the remaining runs");
+            plan.progress()
+                    .say(
+                            GIVE_UP
+                                    + " consecutive labs produced no results; skipping the remaining runs");
         }
     }
 
@@ -223,7 +226,8 @@ final class LockstepLoss {
             at = fault.happen(stage, primary);
             var over = System.nanoTime();
             var began = over - Duration.between(at, Instant.now()).toNanos();
-            PairStage.await("a reply on a new connection", () -> probes.again(began, over).isPresent());
+            PairStage.await(
+                    "a reply on a new connection", () -> probes.again(began, over).isPresent());
             fresh = (probes.again(began, over).orElseThrow() - began) / 1e6;
         }
         var held = client.seenSoon().longest().toNanos() / 1e6;
@@ -245,11 +249,11 @@ final class LockstepLoss {
         var again = millis(back, Instant.now());
         var seen = client.seenSoon();
         if (!seen.isFlawless()) {
-            throw new LabException("the client lost its connection or got an incorrect reply: " + seen);
+            throw new LabException(
+                    "the client lost its connection or got an incorrect reply: " + seen);
         }
         if (lines.broken().isPresent()) {
-            throw new LabException(
-                    "the disk writer lost its connection: " + lines.broken().get());
+            throw new LabException("the disk writer lost its connection: " + lines.broken().get());
         }
         var stall = seen.longest().toNanos() / 1e6;
         var run = new Run(millis(at, opened), fresh, held, again, stall, decided(report));
@@ -265,7 +269,8 @@ final class LockstepLoss {
         try (var lines = Files.lines(lab.log(winner))) {
             return NodeLog.heard(lines, Stage.VM, since)
                     .orElseThrow(() ->
-                            new LabException(winner + " did not log when the VM started serving clients"));
+                            new LabException(
+                                    winner + " did not log when the VM started serving clients"));
         } catch (IOException | UncheckedIOException e) {
             throw new LabException("cannot read the log of " + winner + ": " + e.getMessage(), e);
         }

@@ -56,7 +56,9 @@ final class PartLoss {
                     client.forget();
                     lines.forget();
                     stage.lab().fail(server, loss.fault);
-                    PairStage.await("the VM to stop using the degraded server", () -> doesWithout(stage, server));
+                    PairStage.await(
+                            "the VM to stop using the degraded server",
+                            () -> doesWithout(stage, server));
                     written.add(lines.longestMillis());
                     answered.add(client.seenSoon().longest().toNanos() / 1e6);
                     plan.progress()
@@ -76,7 +78,8 @@ final class PartLoss {
                 }
                 var seen = client.seen();
                 if (seen.broken().isPresent() || lines.broken().isPresent()) {
-                    throw new LabException("a client lost its connection: " + seen + lines.broken());
+                    throw new LabException(
+                            "a client lost its connection: " + seen + lines.broken());
                 }
                 wrong = seen.wrong();
             }

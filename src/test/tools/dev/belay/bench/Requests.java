@@ -146,6 +146,7 @@ final class Requests {
     }
 
     private static LabException failed(Output output, Throwable why) {
-        return new LabException("a request to the guest failed on port " + output.port + ": " + why);
+        return new LabException(
+                "a request to the guest failed on port " + output.port + ": " + why);
     }
 }

@@ -30,8 +30,7 @@ final class ScaleBench implements Callable<Integer> {
             paramLabel = "N",
             split = ",",
             defaultValue = "10,100,1000,5000",
-            description =
-                    "VM counts to test, each in a new cluster (default: ${DEFAULT-VALUE}).")
+            description = "VM counts to test, each in a new cluster (default: ${DEFAULT-VALUE}).")
     private List<Integer> vms = List.of();
 
     @Option(

@@ -131,7 +131,8 @@ final class ServerLoss {
                                     seen.lastBeforeSilence().orElseThrow(),
                                     seen.firstAfterMark().orElseThrow());
                     silences.add(silence.toNanos() / 1e6);
-                    plan.progress().say("downtime seen by the client: " + silence.toMillis() + " ms");
+                    plan.progress()
+                            .say("downtime seen by the client: " + silence.toMillis() + " ms");
                     stage.lab().start(victim);
                 }
             }

@@ -93,9 +93,7 @@ final class TunnelCost {
     }
 
     private void awaitCopy() {
-        PairStage.await(
-                "the disk to be mirrored",
-                () -> stage.vm().path("secondary").isTextual());
+        PairStage.await("the disk to be mirrored", () -> stage.vm().path("secondary").isTextual());
         Stage.sleep(SETTLING);
     }
 
@@ -104,7 +102,8 @@ final class TunnelCost {
             Stage.sleep(time);
             lines.broken()
                     .ifPresent(why -> {
-                        throw new LabException("the guest's disk service is not responding: " + why);
+                        throw new LabException(
+                                "the guest's disk service is not responding: " + why);
                     });
             return lines.took();
         }

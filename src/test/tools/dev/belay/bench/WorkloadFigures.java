@@ -45,7 +45,7 @@ record WorkloadFigures(List<Row> rows, List<Figure> others, int failed) {
 
         private List<String> cells() {
             return List.of(
-                    work.words(),
+                    Labels.of(work.words()),
                     String.valueOf(clients),
                     // Whoever thinks between two questions sets the pace.
                     work.pause().isZero()

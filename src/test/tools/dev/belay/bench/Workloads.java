@@ -48,7 +48,7 @@ final class Workloads {
 
     private record Case(Workload work, int clients) {
         private String words() {
-            return "%s, clients: %d".formatted(work.words(), clients);
+            return "%s, clients: %d".formatted(Labels.of(work.words()), clients);
         }
     }
 

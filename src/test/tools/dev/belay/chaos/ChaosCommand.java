@@ -170,7 +170,9 @@ public final class ChaosCommand implements Callable<Integer> {
             return tell(Matrix.of(summed.stream().map(ChaosRun::history).toList()));
         }
         if (stop) {
-            return RunningChaos.end(out) ? tell("The run has stopped.") : tell("No run is active in that directory.");
+            return RunningChaos.end(out)
+                    ? tell("The run has stopped.")
+                    : tell("No run is active in that directory.");
         }
         check();
         long number = seed.orElseGet(() -> System.nanoTime() % 1_000_000);

@@ -89,7 +89,8 @@ final class ChaosRun {
         var history = folder.resolve(HISTORY);
         if (!Files.isRegularFile(history)) {
             throw new LabException(
-                    "%s contains no history. Specify the --out directory of an earlier run".formatted(folder));
+                    "%s contains no history. Specify the --out directory of an earlier run"
+                            .formatted(folder));
         }
         return history;
     }

@@ -33,8 +33,7 @@ record Compose(List<String> program) {
                 .filter(Compose::isThere)
                 .findFirst()
                 .orElseThrow(() ->
-                        new LabException(
-                                "Docker Compose 2 is not installed. See docs/docker.md"));
+                        new LabException("Docker Compose 2 is not installed. See docs/docker.md"));
     }
 
     private boolean isThere() {

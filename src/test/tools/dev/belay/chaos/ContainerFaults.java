@@ -49,7 +49,8 @@ record ContainerFaults(Docker docker, Reach reach) {
     private Mending byScript(FaultKind kind, String vm, String node) {
         return new MachineFaults(reach)
                 .begin(kind, vm, node)
-                .orElseThrow(() -> new LabException(kind.word() + " is not supported in containers"));
+                .orElseThrow(
+                        () -> new LabException(kind.word() + " is not supported in containers"));
     }
 
     private Mending onlyIf(String state, String container, Mending mending) {

@@ -52,7 +52,8 @@ public final class Namespace {
      */
     static boolean enter(Path file) {
         if (Thread.currentThread().isVirtual()) {
-            throw new IllegalStateException("a virtual thread cannot enter a namespace because its carrier thread is shared");
+            throw new IllegalStateException(
+                    "a virtual thread cannot enter a namespace because its carrier thread is shared");
         }
         try (var arena = Arena.ofConfined()) {
             MemorySegment path = arena.allocateFrom(file.toString());

@@ -156,10 +156,12 @@ final class RunningCluster implements TestedCluster {
         others.removeAll(permission.vms());
         if (!others.isEmpty()) {
             throw new LabException(
-                    "skipping %s because it also runs %s".formatted(node, String.join(", ", others)));
+                    "skipping %s because it also runs %s"
+                            .formatted(node, String.join(", ", others)));
         }
         if (!taken.compareAndSet("", node)) {
-            throw new LabException("skipping %s because a fault is active on %s".formatted(node, taken.get()));
+            throw new LabException(
+                    "skipping %s because a fault is active on %s".formatted(node, taken.get()));
         }
     }
 

@@ -1,4 +1,7 @@
-/** {@code belay chaos}: injects random faults into a cluster with real guests and records what clients observe. {@link dev.belay.judge} checks the resulting history. */
+/**
+ * {@code belay chaos}: injects random faults into a cluster with real guests and records what
+ * clients observe. {@link dev.belay.judge} checks the resulting history.
+ */
 @NullMarked
 package dev.belay.chaos;
 

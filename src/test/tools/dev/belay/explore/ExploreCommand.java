@@ -61,7 +61,8 @@ public final class ExploreCommand implements Callable<Integer> {
     @Option(
             names = "--length",
             paramLabel = "N",
-            description = "Steps per random run before all faults are repaired. Default: ${DEFAULT-VALUE}.")
+            description =
+                    "Steps per random run before all faults are repaired. Default: ${DEFAULT-VALUE}.")
     private int length = 1500;
 
     @Option(
@@ -86,7 +87,8 @@ public final class ExploreCommand implements Callable<Integer> {
     @Option(
             names = "--faults",
             paramLabel = "N",
-            description = "Maximum faults per path in the exhaustive search. Default: ${DEFAULT-VALUE}.")
+            description =
+                    "Maximum faults per path in the exhaustive search. Default: ${DEFAULT-VALUE}.")
     private int faults = 2;
 
     @Option(
@@ -110,10 +112,7 @@ public final class ExploreCommand implements Callable<Integer> {
                     "Initial state for the exhaustive search at level system or with --mirrored: ${COMPLETION-CANDIDATES}. Default: each in turn.")
     private List<Beginning> from = new ArrayList<>();
 
-    @Option(
-            names = "--mirrored",
-            description =
-                    "Use mirrored disks at level restart.")
+    @Option(names = "--mirrored", description = "Use mirrored disks at level restart.")
     private boolean mirrored;
 
     @Option(

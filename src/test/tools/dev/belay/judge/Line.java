@@ -31,7 +31,8 @@ public record Line(long at, String who, String what, Map<String, String> fields)
             var parts = words[word].split("=", 2);
             if (parts.length < 2) {
                 throw new IllegalArgumentException(
-                        "Invalid field '%s' in '%s': must be name=value".formatted(words[word], line));
+                        "Invalid field '%s' in '%s': must be name=value"
+                                .formatted(words[word], line));
             }
             fields.put(parts[0], parts[1]);
         }

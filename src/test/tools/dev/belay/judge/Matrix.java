@@ -70,7 +70,9 @@ public final class Matrix {
                 levels.stream()
                         .filter(level -> !row.containsKey(level))
                         .forEach(level ->
-                                missing.add("%s never hit a VM at level %s".formatted(kind, word(level)))));
+                                missing.add(
+                                        "%s never hit a VM at level %s"
+                                                .formatted(kind, word(level)))));
         return missing;
     }
 

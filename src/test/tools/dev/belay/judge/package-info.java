@@ -1,4 +1,7 @@
-/** Checks a recorded history for invariant violations. The checker depends only on the JDK, so it shares no code with the system under test. */
+/**
+ * Checks a recorded history for invariant violations. The checker depends only on the JDK, so it
+ * shares no code with the system under test.
+ */
 @NullMarked
 package dev.belay.judge;
 

@@ -224,7 +224,10 @@ public final class LeaseKeeper implements AutoCloseable {
                 awaited.complete(true);
             }
             case DOUBTED -> {
-                LOG.info("lease for {}{} withheld because the server is suspect; retrying", server, incarnation);
+                LOG.info(
+                        "lease for {}{} withheld because the server is suspect; retrying",
+                        server,
+                        incarnation);
                 askAgainSoon();
             }
             case FENCED, UNKNOWN -> {

@@ -134,7 +134,8 @@ public final class QuickSplitBrainResolver extends DowningProvider {
             }
             boolean waits = waits(decision);
             if (waits && !isWaiting) {
-                log().warning("quorum lost; not downing any node because VMs are on this side of the partition");
+                log().warning(
+                                "quorum lost; not downing any node because VMs are on this side of the partition");
             }
             isWaiting = waits;
             var downed = waits || postpones(decision) ? nobody() : actOnHeard(decision);

@@ -225,7 +225,9 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                         (timings, failure) ->
                                 timings == null
                                         ? new ReplicaInput.GoSoloFailed(
-                                                right, loser, why(right, "detached from its partner", failure))
+                                                right,
+                                                loser,
+                                                why(right, "detached from its partner", failure))
                                         : new ReplicaInput.WentSolo(right, loser, timings));
     }
 

@@ -161,7 +161,9 @@ public final class DetourActor extends AbstractBehavior<DetourActor.Message> {
     /** What an earlier process began goes on: the guests do not notice that it has ended. */
     private void found(List<Detour> left, Optional<Throwable> failure) {
         if (failure.isPresent()) {
-            getContext().getLog().error("could not check for active uplink failovers; retrying", failure.get());
+            getContext()
+                    .getLog()
+                    .error("could not check for active uplink failovers; retrying", failure.get());
             getContext().scheduleOnce(parts.pause(), getContext().getSelf(), new Find());
             return;
         }

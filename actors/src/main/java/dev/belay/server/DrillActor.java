@@ -145,7 +145,9 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
                 .tidy()
                 .whenComplete((_, failure) -> {
                     if (failure != null) {
-                        log.info("drill: could not remove expired packet filter rules: {}", failure.toString());
+                        log.info(
+                                "drill: could not remove expired packet filter rules: {}",
+                                failure.toString());
                     }
                 });
     }
@@ -160,6 +162,7 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
 
     private static Consent busy() {
         return new Consent(
-                Optional.of("Another drill is in progress or about to start. Try again in a minute"));
+                Optional.of(
+                        "Another drill is in progress or about to start. Try again in a minute"));
     }
 }

@@ -99,8 +99,7 @@ public final class IncarnationFile {
                                     saved.clean() ? " " + CLEAN : "",
                                     inOneWord(terms)));
         } catch (IOException e) {
-            throw new UncheckedIOException(
-                    "Cannot save the incarnation to " + path, e);
+            throw new UncheckedIOException("Cannot save the incarnation to " + path, e);
         }
     }
 }

@@ -337,7 +337,9 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         if (admitted.admits(parts.bootId(), parts.terms())) {
             decide(new IncarnationInput.Welcome(admitted.incarnation()));
         } else {
-            getContext().getLog().info("ignoring admission as {}: meant for another process", admitted);
+            getContext()
+                    .getLog()
+                    .info("ignoring admission as {}: meant for another process", admitted);
         }
     }
 
@@ -430,7 +432,9 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         try {
             return parts.floors().read(vm);
         } catch (UncheckedIOException e) {
-            getContext().getLog().error("{} can no longer start on this server: {}", vm, e.getMessage(), e);
+            getContext()
+                    .getLog()
+                    .error("{} can no longer start on this server: {}", vm, e.getMessage(), e);
             return new Epoch(Long.MAX_VALUE);
         }
     }

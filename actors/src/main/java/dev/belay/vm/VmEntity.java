@@ -189,7 +189,8 @@ public final class VmEntity
                                 new Failover.Step(
                                         Instant.now(),
                                         surroundings.self().value(),
-                                        "committed the decision and notified " + order.right().server(),
+                                        "committed the decision and notified "
+                                                + order.right().server(),
                                         Math.round(took.toNanos() / 1e6)));
             }
         }

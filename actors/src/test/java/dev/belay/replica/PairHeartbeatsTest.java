@@ -273,9 +273,7 @@ class PairHeartbeatsTest {
                         new ReplicaEvent.PartnerLost(
                                 leads.own(), leads.partner(), "no heartbeat for 300 ms"),
                         new ReplicaEvent.PartnerLost(
-                                follows.own(),
-                                follows.partner(),
-                                "no heartbeat for 350 ms"));
+                                follows.own(), follows.partner(), "no heartbeat for 350 ms"));
     }
 
     /** Its server can send but not hear, so it misses its partner long before it is missed. */

@@ -67,8 +67,7 @@ final class AccountCommands {
                 },
                 mixinStandardHelpOptions = true)
         int add(
-                @Parameters(paramLabel = "<name>", description = "User name")
-                        String name,
+                @Parameters(paramLabel = "<name>", description = "User name") String name,
                 @Mixin Rights rights) {
             return target.run(session -> {
                 var answer = session.client().post("/users", ArmCommands.json(rights.of(name)));
@@ -96,7 +95,9 @@ final class AccountCommands {
             return "https".equals(api.getScheme()) ? api.getRawAuthority() : api.toString();
         }
 
-        @Command(description = "List users and their login sessions.", mixinStandardHelpOptions = true)
+        @Command(
+                description = "List users and their login sessions.",
+                mixinStandardHelpOptions = true)
         int list() {
             return target.run(session -> {
                 var answer = session.client().get("/users");
@@ -159,7 +160,9 @@ final class AccountCommands {
                 },
                 mixinStandardHelpOptions = true)
         int create(
-                @Parameters(paramLabel = "<name>", description = "Token name, such as the program that will use it")
+                @Parameters(
+                                paramLabel = "<name>",
+                                description = "Token name, such as the program that will use it")
                         String name,
                 @Mixin Rights rights,
                 @Option(
@@ -197,9 +200,7 @@ final class AccountCommands {
             });
         }
 
-        @Command(
-                description = "Revoke an API token immediately.",
-                mixinStandardHelpOptions = true)
+        @Command(description = "Revoke an API token immediately.", mixinStandardHelpOptions = true)
         int remove(@Parameters(paramLabel = "<name>", description = "Token name") String name) {
             return AccountCommands.remove(target, "/tokens/", name);
         }

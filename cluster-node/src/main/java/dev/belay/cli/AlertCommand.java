@@ -6,10 +6,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
 /** {@code belay alert}. */
-@Command(
-        name = "alert",
-        description = "Test alert delivery.",
-        mixinStandardHelpOptions = true)
+@Command(name = "alert", description = "Test alert delivery.", mixinStandardHelpOptions = true)
 final class AlertCommand {
     @Mixin private final Target target;
 

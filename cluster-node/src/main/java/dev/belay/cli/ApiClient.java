@@ -198,7 +198,8 @@ final class ApiClient implements AutoCloseable {
         }
         get(path);
         throw new CliException(
-                "Cannot open a WebSocket connection to any node.", "Check whether a proxy is blocking WebSockets.");
+                "Cannot open a WebSocket connection to any node.",
+                "Check whether a proxy is blocking WebSockets.");
     }
 
     /** An endless answer; the caller closes it. */
@@ -345,8 +346,7 @@ final class ApiClient implements AutoCloseable {
             return new Answer(status, text, MAPPER.readTree(text), current);
         } catch (JsonProcessingException e) {
             throw new CliException(
-                    "The response is not JSON (HTTP status %d)."
-                            .formatted(status),
+                    "The response is not JSON (HTTP status %d).".formatted(status),
                     "Check the address. Another program may be listening on that port.");
         }
     }

@@ -93,8 +93,7 @@ final class ArmCommands {
         } catch (ConfigException e) {
             throw new ParameterException(
                     spec.commandLine(),
-                    "--for must be a duration such as 90s, 30m or 2h, not '%s'"
-                            .formatted(time));
+                    "--for must be a duration such as 90s, 30m or 2h, not '%s'".formatted(time));
         }
     }
 

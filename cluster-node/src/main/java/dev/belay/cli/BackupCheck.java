@@ -45,8 +45,7 @@ record BackupCheck(PrintWriter err) {
                     .toList();
         } catch (IOException e) {
             throw new CliException(
-                    "Cannot list %s.".formatted(target),
-                    "Check that it is mounted and readable.");
+                    "Cannot list %s.".formatted(target), "Check that it is mounted and readable.");
         }
     }
 
@@ -65,7 +64,7 @@ record BackupCheck(PrintWriter err) {
                 percent -> {
                     if (System.nanoTime() - told.get() > QUIET.toNanos()) {
                         told.set(System.nanoTime());
-                        err.println("Verifying %s: %d %%".formatted(backup.name(), percent));
+                        err.println("Verifying %s: %d%%".formatted(backup.name(), percent));
                         err.flush();
                     }
                 });

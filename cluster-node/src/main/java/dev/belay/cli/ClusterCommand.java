@@ -19,8 +19,7 @@ import picocli.CommandLine.Parameters;
 /** {@code belay cluster …}. */
 @Command(
         name = "cluster",
-        description =
-                "Manage cluster traffic encryption and node keys.",
+        description = "Manage cluster traffic encryption and node keys.",
         mixinStandardHelpOptions = true)
 final class ClusterCommand {
     private static final Duration PAUSE = Duration.ofMillis(250);
@@ -86,7 +85,9 @@ final class ClusterCommand {
                             "/servers/"
                                     + URLEncoder.encode(node, StandardCharsets.UTF_8)
                                     + "/new-key");
-            session.err().println("Distributing the new key to the other nodes. This takes a few seconds …");
+            session.err()
+                    .println(
+                            "Distributing the new key to the other nodes. This takes a few seconds …");
             session.err().flush();
             while (true) {
                 var answer = session.client().get("/cluster/encryption");
@@ -175,8 +176,7 @@ final class ClusterCommand {
         var speaking = names(state, node -> node.path("encrypted").asBoolean());
         return speaking.isEmpty()
                 ? "No node is encrypting all of its cluster traffic"
-                : "Encryption is active on %s"
-                        .formatted(join(speaking));
+                : "Encryption is active on %s".formatted(join(speaking));
     }
 
     private static String outcome(JsonNode state, boolean off, Duration took) {
@@ -185,7 +185,8 @@ final class ClusterCommand {
         var seconds = String.format(Locale.ROOT, "%.0f s", took.toMillis() / 1000.0);
         if (off ? isOff(state) : isOn(state)) {
             return off
-                    ? "Cluster traffic is no longer encrypted on %s (%s).".formatted(join(all), seconds)
+                    ? "Cluster traffic is no longer encrypted on %s (%s)."
+                            .formatted(join(all), seconds)
                     : "Cluster traffic is encrypted on %s (%s). Only the API and the belay join port are reachable from outside the cluster."
                             .formatted(join(all), seconds);
         }

@@ -45,8 +45,7 @@ record EmptyingProgress(
             var maintenance = answer.body().path("maintenance");
             if (maintenance.isNull() && begun) {
                 throw new CliException(
-                        "Someone else took server '%s' out of maintenance mode."
-                                .formatted(name),
+                        "Someone else took server '%s' out of maintenance mode.".formatted(name),
                         "To see who: belay events");
             }
             begun |= !maintenance.isNull();
@@ -73,7 +72,8 @@ record EmptyingProgress(
             }
             if (elapsed.compareTo(patience) >= 0) {
                 throw held(
-                        "Server '%s' is still not evacuated after %d s".formatted(name, patience.toSeconds()),
+                        "Server '%s' is still not evacuated after %d s"
+                                .formatted(name, patience.toSeconds()),
                         told);
             }
             Thread.sleep(PAUSE);

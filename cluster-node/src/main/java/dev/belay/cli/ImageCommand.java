@@ -60,8 +60,7 @@ final class ImageCommand {
                 for (var line = lines.readLine(); line != null; line = lines.readLine()) {
                     var step = ApiClient.MAPPER.readTree(line);
                     if (step.has("error")) {
-                        throw new CliException(
-                                "Import failed: " + step.path("error").asText(), "");
+                        throw new CliException("Import failed: " + step.path("error").asText(), "");
                     }
                     if (step.path("done").asBoolean()) {
                         if (step.has("warning")) {
@@ -73,7 +72,7 @@ final class ImageCommand {
                     // A node repeats itself when there is nothing new.
                     if (step.path("percent").asInt() > told) {
                         told = step.path("percent").asInt();
-                        session.err().println("%s: %d %%".formatted(called, told));
+                        session.err().println("%s: %d%%".formatted(called, told));
                         session.err().flush();
                     }
                 }
@@ -114,7 +113,8 @@ final class ImageCommand {
                     () -> {
                         if (answer.body().isEmpty()) {
                             session.out()
-                                    .println("There are no images. To add one: belay image add <file>");
+                                    .println(
+                                            "There are no images. To add one: belay image add <file>");
                             return;
                         }
                         Table.print(
@@ -161,8 +161,7 @@ final class ImageCommand {
 
     private static String path(String name) {
         if (name.isBlank()) {
-            throw new CliException(
-                    "An image name is required.", "See: belay image list");
+            throw new CliException("An image name is required.", "See: belay image list");
         }
         return "/images/" + VmCommand.encoded(name);
     }

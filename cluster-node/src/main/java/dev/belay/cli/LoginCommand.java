@@ -47,7 +47,10 @@ final class LoginCommand implements Callable<Integer> {
 
     @Mixin private final Access access;
 
-    @Parameters(index = "0", paramLabel = "<address>", description = "Node address, such as alpha:7350")
+    @Parameters(
+            index = "0",
+            paramLabel = "<address>",
+            description = "Node address, such as alpha:7350")
     private String address = "";
 
     @Parameters(
@@ -142,8 +145,7 @@ final class LoginCommand implements Callable<Integer> {
         }
         if (shown.isPresent() && !isRight(shown.get(), lines)) {
             throw new CliException(
-                    "%s presented an untrusted certificate. Nothing was sent."
-                            .formatted(node),
+                    "%s presented an untrusted certificate. Nothing was sent.".formatted(node),
                     "Run 'belay user list' on that server and pass the fingerprint with --fingerprint, or pass the CA certificate with --ca-file.");
         }
         return shown;
@@ -190,7 +192,8 @@ final class LoginCommand implements Callable<Integer> {
             body.put("invitation", word.replaceFirst("\\..*", ""));
             var chosen = password(lines, "New password: ");
             if (terminal().isPresent() && !chosen.equals(password(lines, "Confirm password: "))) {
-                throw new CliException("The passwords do not match. Nothing was changed.", "Try again.");
+                throw new CliException(
+                        "The passwords do not match. Nothing was changed.", "Try again.");
             }
             body.put("password", chosen);
         }

@@ -8,8 +8,7 @@ import picocli.CommandLine.Mixin;
 /** {@code belay logout}: ends the login that {@link LoginCommand} began. */
 @Command(
         name = "logout",
-        description =
-                "Log out: revoke your session and remove it from this machine.",
+        description = "Log out: revoke your session and remove it from this machine.",
         mixinStandardHelpOptions = true)
 final class LogoutCommand implements Callable<Integer> {
     @Mixin private final Target target;

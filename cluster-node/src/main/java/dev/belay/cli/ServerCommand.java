@@ -194,9 +194,7 @@ final class ServerCommand {
         });
     }
 
-    @Command(
-            description = "Show a node's details.",
-            mixinStandardHelpOptions = true)
+    @Command(description = "Show a node's details.", mixinStandardHelpOptions = true)
     int show(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
             var answer = session.client().get(path(name));
@@ -274,8 +272,7 @@ final class ServerCommand {
     @Command(
             description = "Take a server out of maintenance mode so that it can receive VMs again.",
             mixinStandardHelpOptions = true)
-    int activate(
-            @Parameters(paramLabel = "<name>", description = "Server name") String name) {
+    int activate(@Parameters(paramLabel = "<name>", description = "Server name") String name) {
         return target.run(session ->
                 tell(session, session.client().change("POST", path(name) + "/activate")));
     }
@@ -294,7 +291,8 @@ final class ServerCommand {
             @Option(
                             names = "--yes-i-checked",
                             required = true,
-                            description = "Confirm that you have personally checked that the server is off")
+                            description =
+                                    "Confirm that you have personally checked that the server is off")
                     boolean checked) {
         return target.run(session -> {
             var body = ApiClient.MAPPER.createObjectNode().put("confirm", checked ? name : "");
@@ -354,8 +352,7 @@ final class ServerCommand {
 
     static String path(String name) {
         if (name.isBlank()) {
-            throw new CliException(
-                    "A server name is required.", "See: belay server list");
+            throw new CliException("A server name is required.", "See: belay server list");
         }
         return "/servers/" + URLEncoder.encode(name, StandardCharsets.UTF_8).replace("+", "%20");
     }

@@ -43,8 +43,7 @@ final class SystemdNode implements NodeService {
             return open.map(SystemdNode::target)
                     .noneMatch(file -> file.startsWith(jars) && file.endsWith(" (deleted)"));
         } catch (AccessDeniedException _) {
-            throw new CliException(
-                    "Only root can inspect the local node.", "Run as root.");
+            throw new CliException("Only root can inspect the local node.", "Run as root.");
         }
     }
 
@@ -89,8 +88,7 @@ final class SystemdNode implements NodeService {
         var said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         if (process.waitFor() != 0) {
             throw new CliException(
-                    "'%s' failed: %s"
-                            .formatted(String.join(" ", command), said.strip()),
+                    "'%s' failed: %s".formatted(String.join(" ", command), said.strip()),
                     "Run as root.");
         }
         return said.strip();

@@ -51,7 +51,10 @@ final class Target {
             description = "Use the first node of this lab that responds")
     private Optional<String> lab = Optional.empty();
 
-    @Option(names = "--json", scope = ScopeType.INHERIT, description = "Print the API response as JSON")
+    @Option(
+            names = "--json",
+            scope = ScopeType.INHERIT,
+            description = "Print the API response as JSON")
     private boolean json;
 
     @Mixin private final Access access;
@@ -169,8 +172,7 @@ final class Target {
 
     private List<URI> nodes() {
         if (api.isPresent() && lab.isPresent()) {
-            throw new ParameterException(
-                    spec.commandLine(), "Use either --api or --lab, not both");
+            throw new ParameterException(spec.commandLine(), "Use either --api or --lab, not both");
         }
         return lab.isPresent()
                 ? labNodes(lab.get())
@@ -205,8 +207,7 @@ final class Target {
         }
         throw new ParameterException(
                 spec.commandLine(),
-                "Invalid API URL '%s'. Example: http://10.0.0.1:7350"
-                        .formatted(text));
+                "Invalid API URL '%s'. Example: http://10.0.0.1:7350".formatted(text));
     }
 
     private List<URI> labNodes(String name) {

@@ -25,7 +25,8 @@ final class TrialRead {
                             new BackupCheck(err).lastGood(backup));
                 }
             } catch (IOException _) {
-                err.println("WARNING: Check skipped because qemu-img is not installed on this machine.");
+                err.println(
+                        "WARNING: Check skipped because qemu-img is not installed on this machine.");
             }
         }
     }

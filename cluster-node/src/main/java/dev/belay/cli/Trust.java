@@ -118,8 +118,7 @@ public final class Trust {
             var shown = Fingerprint.of(chain[0]);
             seen = Optional.of(shown);
             if (expected.filter(it -> !it.equals(shown)).isPresent()) {
-                throw new CertificateException(
-                        "fingerprint mismatch: the node presented " + shown);
+                throw new CertificateException("fingerprint mismatch: the node presented " + shown);
             }
         }
 

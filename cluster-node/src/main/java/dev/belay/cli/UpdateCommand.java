@@ -150,7 +150,8 @@ final class UpdateCommand implements Callable<Integer> {
         var node = ready.map(body -> body.path("node").asText()).orElse("The local node");
         if (ready.isPresent() && service.runsFrom(previous.folder())) {
             versions.orElseThrow().choose(previous);
-            session.err().println("%s is already running %s.".formatted(node, plain(previous.name())));
+            session.err()
+                    .println("%s is already running %s.".formatted(node, plain(previous.name())));
             return;
         }
         session.client()

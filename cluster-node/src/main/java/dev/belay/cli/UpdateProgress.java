@@ -75,7 +75,8 @@ record UpdateProgress(
             case 0 -> "";
             case 1 -> others.isEmpty() ? "; its VM kept running" : "; one of its VMs kept running";
             default ->
-                    "; %s %d VMs kept running".formatted(others.isEmpty() ? "its" : "the other", ranOn);
+                    "; %s %d VMs kept running"
+                            .formatted(others.isEmpty() ? "its" : "the other", ranOn);
         };
     }
 
@@ -139,7 +140,7 @@ record UpdateProgress(
     private static String onItsWay(JsonNode vm) {
         var progress = vm.path("progress");
         return progress.isObject()
-                ? "syncing, %d %%".formatted(progress.path("percent").asInt())
+                ? "syncing, %d%%".formatted(progress.path("percent").asInt())
                 : vm.path("explanation").asText();
     }
 

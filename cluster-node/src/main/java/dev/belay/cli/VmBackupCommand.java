@@ -58,7 +58,8 @@ final class VmBackupCommand implements Callable<Integer> {
 
     @Option(
             names = "--accept-mount",
-            description = "Proceed even if the directory is on different storage than at the last backup")
+            description =
+                    "Proceed even if the directory is on different storage than at the last backup")
     private boolean acceptMount;
 
     @Option(
@@ -136,8 +137,7 @@ final class VmBackupCommand implements Callable<Integer> {
                     .filter(_ -> !to.isEmpty() || keep.isPresent() || at.isPresent());
         }
         if (!every.isEmpty() && !every.equals("day")) {
-            return Optional.of(
-                    "--every must be day or never, not '%s'".formatted(every));
+            return Optional.of("--every must be day or never, not '%s'".formatted(every));
         }
         if (to.isEmpty()) {
             return Optional.of("A target directory is required, such as --to /backup");
@@ -234,7 +234,7 @@ final class VmBackupCommand implements Callable<Integer> {
             // A node repeats itself when there is nothing new.
             if (line.path("percent").asInt() > told) {
                 told = line.path("percent").asInt();
-                session.err().println("%s: %d %%".formatted(name, told));
+                session.err().println("%s: %d%%".formatted(name, told));
                 session.err().flush();
             }
         } else if (session.json()) {

@@ -46,7 +46,10 @@ final class VmChangeCommand implements Callable<Integer> {
             description = "Complete specification, as for 'create'. Use '-' for stdin")
     private Optional<String> file = Optional.empty();
 
-    @Option(names = "--memory", paramLabel = "<size>", description = "Memory in MiB, or with a unit, such as 4G")
+    @Option(
+            names = "--memory",
+            paramLabel = "<size>",
+            description = "Memory in MiB, or with a unit, such as 4G")
     private Optional<String> memory = Optional.empty();
 
     @Option(names = "--cpus", paramLabel = "<number>", description = "Number of CPUs")

@@ -44,7 +44,8 @@ import picocli.CommandLine.TypeConversionException;
         mixinStandardHelpOptions = true)
 final class VmCommand {
     private static final String NAME = "VM name";
-    private static final String DRIVE = "Drive name, as listed under 'cdroms' in the VM specification";
+    private static final String DRIVE =
+            "Drive name, as listed under 'cdroms' in the VM specification";
 
     /** The states in which the guest runs, whether or not a second server has the VM yet. */
     static final Set<String> RUNS = Set.of("Running", "Raising", "Lockstep", "GoingSolo");
@@ -298,9 +299,7 @@ final class VmCommand {
         });
     }
 
-    @Command(
-            description = "Show a VM's details.",
-            mixinStandardHelpOptions = true)
+    @Command(description = "Show a VM's details.", mixinStandardHelpOptions = true)
     int show(@Parameters(paramLabel = "<name>", description = NAME) String name) {
         return target.run(session -> {
             var answer = session.client().get(path(name));
@@ -323,7 +322,9 @@ final class VmCommand {
     @Command(description = "Shut down a VM.", mixinStandardHelpOptions = true)
     int stop(
             @Mixin WhichVms which,
-            @Option(names = "--kill", description = "Power off immediately, without a guest shutdown")
+            @Option(
+                            names = "--kill",
+                            description = "Power off immediately, without a guest shutdown")
                     boolean kill,
             @Mixin Waiting waiting) {
         return target.run(session ->
@@ -337,9 +338,7 @@ final class VmCommand {
     @Command(description = "Shut down a VM and start it again.", mixinStandardHelpOptions = true)
     int reboot(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
-            @Option(
-                            names = "--kill",
-                            description = "Hard reset, without a guest shutdown")
+            @Option(names = "--kill", description = "Hard reset, without a guest shutdown")
                     boolean kill,
             @Mixin Waiting waiting) {
         return target.run(session ->
@@ -405,8 +404,7 @@ final class VmCommand {
             mixinStandardHelpOptions = true)
     int move(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
-            @Parameters(paramLabel = "<server>", description = "Target server")
-                    String server,
+            @Parameters(paramLabel = "<server>", description = "Target server") String server,
             @Mixin Waiting waiting) {
         return target.run(session -> {
             var asked = session.client().change("POST", path(name) + "/move?to=" + encoded(server));

@@ -29,10 +29,7 @@ final class VmDisksCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private VmCommand vm;
 
-    @Parameters(
-            arity = "0..1",
-            paramLabel = "<name>",
-            description = "Filter by VM name")
+    @Parameters(arity = "0..1", paramLabel = "<name>", description = "Filter by VM name")
     private Optional<String> name = Optional.empty();
 
     @Option(names = "--server", paramLabel = "<server>", description = "Filter by server")
@@ -41,7 +38,9 @@ final class VmDisksCommand implements Callable<Integer> {
     @Option(names = "--disk", paramLabel = "<disk>", description = "Filter by disk name")
     private Optional<String> disk = Optional.empty();
 
-    @Option(names = "--remove", description = "Permanently delete the matching orphaned files, after confirmation")
+    @Option(
+            names = "--remove",
+            description = "Permanently delete the matching orphaned files, after confirmation")
     private boolean remove;
 
     @Option(names = "--yes", description = "Do not ask for confirmation")
@@ -123,8 +122,7 @@ final class VmDisksCommand implements Callable<Integer> {
             session.out().flush();
         }
         if (!yes && !agreed(session, files.size())) {
-            throw new CliException(
-                    "Nothing was removed.", "To skip the confirmation, use --yes.");
+            throw new CliException("Nothing was removed.", "To skip the confirmation, use --yes.");
         }
         var removed = ApiClient.MAPPER.createArrayNode();
         for (var file : files) {

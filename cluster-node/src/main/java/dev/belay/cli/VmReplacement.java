@@ -22,7 +22,8 @@ record VmReplacement(Session session, String name) {
                 throw new CliException(
                         "The VM '%s' is still being deleted, so the backup was not restored."
                                 .formatted(name),
-                        "Check belay vm show %s for the cause, then run this command again.".formatted(name));
+                        "Check belay vm show %s for the cause, then run this command again."
+                                .formatted(name));
             }
             Thread.sleep(POLL);
         }

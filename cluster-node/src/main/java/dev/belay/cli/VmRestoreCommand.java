@@ -32,7 +32,8 @@ final class VmRestoreCommand implements Callable<Integer> {
 
     @Parameters(
             paramLabel = "<directory>",
-            description = "Backup directory. The path must be the same on this machine and on the VM's servers")
+            description =
+                    "Backup directory. The path must be the same on this machine and on the VM's servers")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Path folder;
 

@@ -1,5 +1,6 @@
 package dev.belay.cli;
 
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
@@ -31,7 +32,14 @@ final class VmScreenshotCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         return vm.target.run(session -> {
-            Files.write(file, session.client().bytes(VmCommand.path(name) + "/screenshot"));
+            var png = session.client().bytes(VmCommand.path(name) + "/screenshot");
+            try {
+                Files.write(file, png);
+            } catch (IOException e) {
+                throw new CliException(
+                        "Cannot write %s.".formatted(file),
+                        "Check that its directory exists, is writable and has free space.");
+            }
             session.out().println("Screenshot of VM %s saved to %s.".formatted(name, file));
         });
     }

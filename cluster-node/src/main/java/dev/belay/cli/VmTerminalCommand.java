@@ -33,7 +33,9 @@ final class VmTerminalCommand implements Callable<Integer> {
     public Integer call() {
         return vm.target.run(session -> {
             session.err()
-                    .println("Attaching to the serial console of %s. Press Ctrl-] to detach.".formatted(name));
+                    .println(
+                            "Attaching to the serial console of %s. Press Ctrl-] to detach."
+                                    .formatted(name));
             session.err().flush();
             var before = terminal("-g").strip();
             if (!before.isEmpty()) {
@@ -54,7 +56,8 @@ final class VmTerminalCommand implements Callable<Integer> {
             }
             session.err().println();
             if (!why.isEmpty()) {
-                throw new CliException(why, "After a failover, run this command again to reconnect.");
+                throw new CliException(
+                        why, "After a failover, run this command again to reconnect.");
             }
         });
     }

@@ -54,8 +54,7 @@ final class WhichVms {
 
     private List<String> wanted(Session session) throws InterruptedException {
         if (all != names.isEmpty()) {
-            throw new CliException(
-                    "Specify either VM names or --all.", "See: belay vm list");
+            throw new CliException("Specify either VM names or --all.", "See: belay vm list");
         }
         if (!all) {
             return names;

@@ -96,7 +96,8 @@ final class WrongWords implements IParameterExceptionHandler {
                 .or(() -> Spelling.nearest(word, line.getSubcommands().keySet()))
                 .map(how ->
                         how.contains("belay ") ? how : "Did you mean: %s %s".formatted(name, how))
-                .orElseGet(() -> "Available commands: " + String.join(", ", line.getSubcommands().keySet()));
+                .orElseGet(() ->
+                        "Available commands: " + String.join(", ", line.getSubcommands().keySet()));
     }
 
     private static Optional<String> meant(CommandLine line, String word) {

@@ -32,8 +32,7 @@ public final class BootClock {
             var failed = gettime(timespec);
             if (failed != 0) {
                 throw new IllegalStateException(
-                        "clock_gettime(CLOCK_BOOTTIME) failed with return value "
-                                + failed);
+                        "clock_gettime(CLOCK_BOOTTIME) failed with return value " + failed);
             }
             return timespec.getAtIndex(ValueLayout.JAVA_LONG, 0) * NANOS_PER_SECOND
                     + timespec.getAtIndex(ValueLayout.JAVA_LONG, 1);

@@ -45,6 +45,8 @@ final class Clock implements Check {
                         "Not synchronized, so timestamps in reports may be inconsistent. VMs are not at risk.",
                         REMEDY)
                 : Finding.unknown(
-                        ABOUT, "Neither timedatectl nor chronyc reports whether the clock is synchronized.", REMEDY);
+                        ABOUT,
+                        "Neither timedatectl nor chronyc reports whether the clock is synchronized.",
+                        REMEDY);
     }
 }

@@ -96,7 +96,8 @@ final class Fencing implements Check {
                 findings.add(
                         Finding.poor(
                                 ABOUT + " of " + server,
-                                "The fence agent does not work from this node: %s.".formatted(trouble),
+                                "The fence agent does not work from this node: %s."
+                                        .formatted(trouble),
                                 "Fix belay.fencing.agents.%s. Until then, failover from that server waits for its lease to expire."
                                         .formatted(server)));
             }

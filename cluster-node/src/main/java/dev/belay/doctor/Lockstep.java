@@ -57,7 +57,9 @@ final class Lockstep implements Check {
         var proved = node.path("lockstep");
         if (!proved.isBoolean()) {
             return Finding.unknown(
-                    ABOUT, "The node has not reported its lockstep self-test result yet.", "Try again shortly.");
+                    ABOUT,
+                    "The node has not reported its lockstep self-test result yet.",
+                    "Try again shortly.");
         }
         return proved.asBoolean()
                 ? Finding.good(ABOUT, "This server can run VMs in lockstep.")

@@ -117,7 +117,8 @@ final class OtherNodes implements Check {
         if (seen.containsValue(Reach.HERE)) {
             return Finding.bad(
                     about,
-                    "Host name %s resolves to a loopback address on this machine.".formatted(node.address()),
+                    "Host name %s resolves to a loopback address on this machine."
+                            .formatted(node.address()),
                     "Use the node's IP address in belay.cluster.nodes, or fix /etc/hosts.");
         }
         var silent = having(Reach.SILENT, seen);
@@ -135,9 +136,7 @@ final class OtherNodes implements Check {
                     about,
                     "A firewall is dropping traffic to %s, port %s."
                             .formatted(node.address(), joined(silent)),
-                    "Allow TCP between all nodes (see "
-                            + Manual.page("networking.md")
-                            + ").");
+                    "Allow TCP between all nodes (see " + Manual.page("networking.md") + ").");
         }
         var refused =
                 having(Reach.REFUSED, seen).stream().filter(port -> port != replicas).toList();

@@ -230,7 +230,9 @@ final class OwnPorts implements Check {
         var about = "port " + port.port();
         if (holders.isEmpty() && !isRoot) {
             return Finding.unknown(
-                    about, "In use by a process that you do not have permission to see.", "Run as root.");
+                    about,
+                    "In use by a process that you do not have permission to see.",
+                    "Run as root.");
         }
         return Finding.bad(
                 about,

@@ -53,8 +53,10 @@ record Plan(
     static Plan read(Path file, boolean isNamed) {
         if (Files.notExists(file)) {
             var fact =
-                    "%s does not exist, so only the general server requirements are checked.".formatted(file);
-            var remedy = "Create it as described in " + Manual.page("install.md") + ", then try again.";
+                    "%s does not exist, so only the general server requirements are checked."
+                            .formatted(file);
+            var remedy =
+                    "Create it as described in " + Manual.page("install.md") + ", then try again.";
             return defaults(
                     isNamed
                             ? Finding.bad(ABOUT, fact, "Specify an existing file.")

@@ -70,8 +70,11 @@ final class Programs implements Check {
                 ? List.of(
                         Finding.good(
                                 ABOUT,
-                                running.map("All required programs are installed. The local node uses QEMU %s."::formatted)
-                                        .orElse("All required programs are installed, and the QEMU version is supported.")))
+                                running.map(
+                                                "All required programs are installed. The local node uses QEMU %s."
+                                                        ::formatted)
+                                        .orElse(
+                                                "All required programs are installed, and the QEMU version is supported.")))
                 : findings;
     }
 }

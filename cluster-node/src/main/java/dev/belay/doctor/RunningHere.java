@@ -150,8 +150,7 @@ final class RunningHere implements Check {
                     List.of(
                             Finding.bad(
                                     ABOUT,
-                                    "No valid response from the API: %s."
-                                            .formatted(nonsense.why()),
+                                    "No valid response from the API: %s.".formatted(nonsense.why()),
                                     "Check the log: journalctl -u belay-node"));
             case Said.Answer answer -> judge(answer);
         };

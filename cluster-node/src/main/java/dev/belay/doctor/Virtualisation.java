@@ -75,7 +75,8 @@ final class Virtualisation implements Check {
             return Finding.good(ABOUT, "Hardware virtualization (KVM) is available.");
         }
         if (seen.isThere() && !seen.isRoot()) {
-            return Finding.unknown(ABOUT, "You do not have permission to open /dev/kvm.", "Run as root.");
+            return Finding.unknown(
+                    ABOUT, "You do not have permission to open /dev/kvm.", "Run as root.");
         }
         var fact =
                 "%s, so %s."

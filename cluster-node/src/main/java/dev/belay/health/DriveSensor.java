@@ -81,10 +81,7 @@ public final class DriveSensor implements Sensor {
                         .orElse(0);
         return unreadable > 0
                 ? new Component(
-                        Kind.DRIVE,
-                        name,
-                        Health.DEGRADED,
-                        "unreadable sectors: " + unreadable)
+                        Kind.DRIVE, name, Health.DEGRADED, "unreadable sectors: " + unreadable)
                 : new Component(Kind.DRIVE, name, Health.HEALTHY, "");
     }
 

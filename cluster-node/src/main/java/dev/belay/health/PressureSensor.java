@@ -47,7 +47,10 @@ public final class PressureSensor implements Sensor {
         var share = KernelFiles.text(folder.resolve(what)).flatMap(PressureSensor::share);
         if (share.isEmpty()) {
             return new Component(
-                    Kind.PRESSURE, what, Health.UNKNOWN, "the kernel provides no pressure stall information (PSI)");
+                    Kind.PRESSURE,
+                    what,
+                    Health.UNKNOWN,
+                    "the kernel provides no pressure stall information (PSI)");
         }
         return share.get() >= EXTREME
                 ? new Component(

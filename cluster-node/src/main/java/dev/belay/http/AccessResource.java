@@ -21,9 +21,9 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /users} and {@code /tokens}: whom the cluster lets in, and as what. */
 final class AccessResource {
-    private static final String NAME_FORM = "1 to 40 characters (a-z, 0-9, '.' or '-'), starting with a letter";
-    private static final String VMS_FORM =
-            "a VM name or a wildcard pattern like 'web*'";
+    private static final String NAME_FORM =
+            "1 to 40 characters (a-z, 0-9, '.' or '-'), starting with a letter";
+    private static final String VMS_FORM = "a VM name or a wildcard pattern like 'web*'";
     private static final int MOST = 40;
 
     private final Admin admin;

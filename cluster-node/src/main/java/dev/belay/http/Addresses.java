@@ -74,8 +74,7 @@ final class Addresses {
                             .digest((vm.value() + "/" + index).getBytes(StandardCharsets.UTF_8));
             return "52:54:00:%02x:%02x:%02x".formatted(hash[0], hash[1], hash[2]);
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException(
-                    "SHA-256 is not available in this JDK", e);
+            throw new IllegalStateException("SHA-256 is not available in this JDK", e);
         }
     }
 }

@@ -96,7 +96,8 @@ record DiskFileView(
         var remains = all.stream().filter(one -> isOf(one, file)).findFirst();
         boolean known = file.began().isPresent() || !file.aside();
         var words =
-                (known ? whose : "Orphaned by VM '%s' from a previous cluster").formatted(file.vm());
+                (known ? whose : "Orphaned by VM '%s' from a previous cluster")
+                        .formatted(file.vm());
         return view(
                 server,
                 file,

@@ -32,7 +32,8 @@ final class Documents {
             throw new Unreadable("the document is empty");
         }
         if (begin.startsWith("<")) {
-            throw new Unreadable("XML (such as a libvirt domain) is not supported; use YAML or JSON");
+            throw new Unreadable(
+                    "XML (such as a libvirt domain) is not supported; use YAML or JSON");
         }
         // All of JSON is YAML, but for its tabs and comments.
         if (syntax == Syntax.JSON || begin.matches("(?s)[{\\[/].*")) {

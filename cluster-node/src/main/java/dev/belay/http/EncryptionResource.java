@@ -114,7 +114,8 @@ final class EncryptionResource {
         if (node.reachable()) {
             throw new ProblemException(
                     Code.CONFLICT,
-                    "Node %s is reachable, so it has not lost its key. Nothing was changed.".formatted(name),
+                    "Node %s is reachable, so it has not lost its key. Nothing was changed."
+                            .formatted(name),
                     "Disable encryption without naming a node: belay cluster encrypt --off");
         }
         return new EncryptionInput.ForgetKey(node.name());

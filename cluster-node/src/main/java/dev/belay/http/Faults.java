@@ -61,9 +61,7 @@ final class Faults {
         log.error("{} failed, reference {}", where, reference, thrown);
         return new Problem(
                 Code.INTERNAL,
-                "Internal error in Belay (reference "
-                        + reference
-                        + ").",
+                "Internal error in Belay (reference " + reference + ").",
                 "Search this node's log for the reference and include that entry in a bug report. In the meantime, try another node.");
     }
 

@@ -212,7 +212,10 @@ final class Fields {
             return List.of();
         }
         if (value.get().size() > most) {
-            fault(field, "at most %d entries are allowed, but got %d".formatted(most, value.get().size()));
+            fault(
+                    field,
+                    "at most %d entries are allowed, but got %d"
+                            .formatted(most, value.get().size()));
             return List.of();
         }
         var all = new ArrayList<T>();

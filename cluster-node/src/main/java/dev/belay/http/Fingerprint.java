@@ -23,7 +23,8 @@ public record Fingerprint(String letters) {
             return new Fingerprint(
                     new BigInteger(1, Arrays.copyOf(hash, BYTES)).toString(Character.MAX_RADIX));
         } catch (NoSuchAlgorithmException | CertificateEncodingException e) {
-            throw new IllegalStateException("Cannot compute the certificate's SHA-256 fingerprint", e);
+            throw new IllegalStateException(
+                    "Cannot compute the certificate's SHA-256 fingerprint", e);
         }
     }
 

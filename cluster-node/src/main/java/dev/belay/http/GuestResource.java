@@ -130,8 +130,7 @@ final class GuestResource {
     private static ProblemException noWebSocket(GuestDoor door) {
         return new ProblemException(
                 Code.UPGRADE_REQUIRED,
-                "The guest's %s requires a WebSocket connection."
-                        .formatted(door.word()),
+                "The guest's %s requires a WebSocket connection.".formatted(door.word()),
                 door == GuestDoor.SCREEN
                         ? "Use belay vm screen <name>, or a viewer such as noVNC. For a screenshot, use GET …/screenshot."
                         : "Use belay vm terminal <name>. For recent output, use GET …/console.");

@@ -218,7 +218,9 @@ final class ImageResource {
                         .formatted(
                                 name,
                                 users.size() == 1 ? "VM" : "VMs",
-                                users.stream().map(VmName::value).collect(Collectors.joining(", "))),
+                                users.stream()
+                                        .map(VmName::value)
+                                        .collect(Collectors.joining(", "))),
                 "Eject the image (belay vm eject), or delete the VMs that use it. A mirrored disk no longer needs its image once it holds data: replace image with sizeMiB in the specification (belay vm change -f).");
     }
 

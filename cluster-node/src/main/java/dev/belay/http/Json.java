@@ -48,8 +48,7 @@ final class Json {
             return MAPPER.writeValueAsString(value);
         } catch (JsonProcessingException e) {
             throw new IllegalStateException(
-                    "Cannot serialize " + value.getClass().getName() + " as JSON",
-                    e);
+                    "Cannot serialize " + value.getClass().getName() + " as JSON", e);
         }
     }
 

@@ -82,8 +82,7 @@ record NamedImages(Images known) {
             faults.add(
                     new Fault(
                             field + ".format",
-                            "image '%s' is %s; omit format"
-                                    .formatted(name.get(), format)));
+                            "image '%s' is %s; omit format".formatted(name.get(), format)));
         }
         return disk.withPath(found).withFormat(format);
     }

@@ -136,7 +136,9 @@ record NodeView(
     private static String fenceAgent(NodeInfo node) {
         return node.fenceAgentTrouble()
                 .map(why ->
-                        " Its fence agent does not work from the node you are connected to: " + why + ".")
+                        " Its fence agent does not work from the node you are connected to: "
+                                + why
+                                + ".")
                 .orElse("");
     }
 
@@ -184,11 +186,14 @@ record NodeView(
             case Live live when live.freeze().isPresent() ->
                     "The server is not responding. " + ServerExplanation.frozen(node.name()) + ".";
             case Live _ when node.state().equals("out-of-reach") ->
-                    "The server is not responding to this node. " + ServerExplanation.outOfReach() + ".";
+                    "The server is not responding to this node. "
+                            + ServerExplanation.outOfReach()
+                            + ".";
             case Live _ ->
                     "The server is not responding to this node. "
                             + disarming
-                                    .map(why -> "It has not been fenced because " + why.inWords() + ".")
+                                    .map(why ->
+                                            "It has not been fenced because " + why.inWords() + ".")
                                     .orElse(
                                             "If it stays unreachable from all nodes, it will be fenced and its VMs will fail over.");
             case Doubted _ ->

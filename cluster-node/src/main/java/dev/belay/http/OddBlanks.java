@@ -48,7 +48,9 @@ final class OddBlanks {
                 .formatted(
                         line,
                         name(odd),
-                        BLANK.matcher(odd).matches() ? "replace it with a regular space" : "remove it");
+                        BLANK.matcher(odd).matches()
+                                ? "replace it with a regular space"
+                                : "remove it");
     }
 
     /** The text with a name in place of each of them, so that it can be seen. */

@@ -206,7 +206,8 @@ public final class OwnCertificate {
         try {
             return ServerCertificate.context(store);
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("Cannot set up TLS with the self-signed certificate", e);
+            throw new IllegalStateException(
+                    "Cannot set up TLS with the self-signed certificate", e);
         }
     }
 

@@ -88,8 +88,7 @@ public final class ServerCertificate {
         } catch (GeneralSecurityException _) {
             // The exception below tells it.
         }
-        throw new IllegalArgumentException(
-                "no PEM certificate found in %s".formatted(file));
+        throw new IllegalArgumentException("no PEM certificate found in %s".formatted(file));
     }
 
     private static PrivateKey key(Path file, String algorithm) throws IOException {

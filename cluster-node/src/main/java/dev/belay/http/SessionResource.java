@@ -142,7 +142,8 @@ final class SessionResource {
         if (invitation.isPresent()
                 && password.filter(it -> it.length() < Passwords.SHORTEST).isPresent()) {
             fields.fault(
-                    "password", "must be at least %d characters long".formatted(Passwords.SHORTEST));
+                    "password",
+                    "must be at least %d characters long".formatted(Passwords.SHORTEST));
         }
         return new Attempt(
                 name,

@@ -129,7 +129,8 @@ public final class SpecParser {
             var documents = Documents.read(text, syntax);
             return documents.size() == 1
                     ? object(documents.getFirst(), expected)
-                    : new Malformed("found %d documents instead of one".formatted(documents.size()));
+                    : new Malformed(
+                            "found %d documents instead of one".formatted(documents.size()));
         } catch (Unreadable e) {
             return new Malformed(e.why());
         }
@@ -137,7 +138,8 @@ public final class SpecParser {
 
     private static Read object(JsonNode node, String expected) {
         if (!node.isObject()) {
-            return new Malformed("found %s instead of an object with %s".formatted(kind(node), expected));
+            return new Malformed(
+                    "found %s instead of an object with %s".formatted(kind(node), expected));
         }
         return OtherFiles.told(node).<Read>map(Malformed::new).orElseGet(() -> new Tree(node));
     }

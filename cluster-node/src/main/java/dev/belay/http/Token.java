@@ -42,10 +42,7 @@ public final class Token {
             throw wrong(file, secret.isEmpty() ? "the file is empty" : "its content is invalid");
         }
         if (Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ)) {
-            LOG.warn(
-                    "token file {} is world-readable; run: chmod o-r {}",
-                    file,
-                    file);
+            LOG.warn("token file {} is world-readable; run: chmod o-r {}", file, file);
         }
         return new Token(secret);
     }

@@ -45,8 +45,7 @@ final class UserData {
             return Optional.of(text);
         }
         fields.fault(
-                "userData",
-                "must begin with #cloud-config or #!, otherwise cloud-init ignores it");
+                "userData", "must begin with #cloud-config or #!, otherwise cloud-init ignores it");
         return Optional.empty();
     }
 

@@ -31,8 +31,7 @@ final class VmResource {
     static final String UNCHANGED = " Nothing was changed.";
     private static final String WHICH_SERVER =
             "Specify the target server. List servers: belay server list, or GET /api/v1/servers.";
-    private static final String EXISTING =
-            "List VMs: belay vm list, or GET /api/v1/vms.";
+    private static final String EXISTING = "List VMs: belay vm list, or GET /api/v1/vms.";
 
     private static final int LINES = 100;
     private static final int MOST_LINES = 10_000;
@@ -240,7 +239,8 @@ final class VmResource {
         if (!node.role().equals("server")) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
-                    "Node '%s' is a witness and does not run VMs.".formatted(node.name()) + UNCHANGED,
+                    "Node '%s' is a witness and does not run VMs.".formatted(node.name())
+                            + UNCHANGED,
                     WHICH_SERVER);
         }
         return node.name();

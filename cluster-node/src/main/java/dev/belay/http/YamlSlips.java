@@ -30,7 +30,9 @@ final class YamlSlips {
         for (int k = 0; k < lines.size(); k++) {
             var line = lines.get(k).stripTrailing();
             if (line.strip().startsWith("```")) {
-                return Optional.of("line %d contains a Markdown code fence (```); remove that line".formatted(k + 1));
+                return Optional.of(
+                        "line %d contains a Markdown code fence (```); remove that line"
+                                .formatted(k + 1));
             }
             var colon = NO_BLANK_AFTER_COLON.matcher(line);
             if (colon.matches()) {
@@ -57,8 +59,7 @@ final class YamlSlips {
                             .formatted(colon.group(1), Fields.shown(colon.group(2))));
         }
         return word.matches("-[A-Za-z]+")
-                ? Optional.of(
-                        "missing space after the dash; use - " + word.substring(1) + ":")
+                ? Optional.of("missing space after the dash; use - " + word.substring(1) + ":")
                 : Optional.empty();
     }
 

@@ -1,4 +1,7 @@
-/** A node's HTTP API, a thin layer over {@link dev.belay.admin.Admin}. It authenticates and validates requests, and makes no decisions about VMs. */
+/**
+ * A node's HTTP API, a thin layer over {@link dev.belay.admin.Admin}. It authenticates and
+ * validates requests, and makes no decisions about VMs.
+ */
 @NullMarked
 package dev.belay.http;
 

@@ -103,10 +103,7 @@ final class AlertMail {
         try {
             var _ = lookup.get(limit.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException _) {
-            return failed(
-                    to,
-                    "cannot resolve mail server %s"
-                            .formatted(account.server()));
+            return failed(to, "cannot resolve mail server %s".formatted(account.server()));
         }
         // An interrupt closes the connection for which a virtual thread waits, however often the
         // server says a little more.
@@ -173,10 +170,7 @@ final class AlertMail {
         try {
             var file = account.passwordFile();
             if (Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ)) {
-                LOG.warn(
-                        "password file {} is world-readable; run: chmod o-r {}",
-                        file,
-                        file);
+                LOG.warn("password file {} is world-readable; run: chmod o-r {}", file, file);
             }
             return Files.readString(file).strip();
         } catch (IOException e) {

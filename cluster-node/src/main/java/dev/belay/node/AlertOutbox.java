@@ -153,7 +153,9 @@ final class AlertOutbox implements AlertChannel {
 
     /** Counts the channel as failing until a message gets through. */
     synchronized void suspect() {
-        failure = Optional.of(Delivery.failed(way.name(), "delivery failed before this node restarted"));
+        failure =
+                Optional.of(
+                        Delivery.failed(way.name(), "delivery failed before this node restarted"));
         retryAt = nanos.getAsLong();
     }
 }

@@ -76,8 +76,6 @@ final class Arrival implements AutoCloseable {
         if (!member.getAsBoolean()) {
             return Optional.of("not a member of the cluster yet");
         }
-        return knowsAll
-                ? Optional.empty()
-                : Optional.of("still catching up on the cluster log");
+        return knowsAll ? Optional.empty() : Optional.of("still catching up on the cluster log");
     }
 }

@@ -70,7 +70,8 @@ record BackupStarter(
                         .or(() -> BackupOrder.refusal(spec))
                         .or(() -> Optional.of(WholeCopies.why(vm)).filter(_ -> copies.isEmpty()))
                         .or(() ->
-                                Optional.of("This node is still catching up on the cluster log. Try again in a moment")
+                                Optional.of(
+                                                "This node is still catching up on the cluster log. Try again in a moment")
                                         .filter(_ -> known.isEmpty()));
         if (refusal.isPresent()) {
             return CompletableFuture.completedFuture(

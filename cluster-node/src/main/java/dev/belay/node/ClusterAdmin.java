@@ -767,7 +767,8 @@ final class ClusterAdmin implements Admin {
                 .orElseGet(() ->
                         CompletableFuture.completedFuture(
                                 new Outcome.Refused<>(
-                                        Reason.CONFLICT, "VM '%s' is not running".formatted(name))));
+                                        Reason.CONFLICT,
+                                        "VM '%s' is not running".formatted(name))));
     }
 
     @Override

@@ -142,9 +142,7 @@ final class ClusterJoiner {
                             .get(5, TimeUnit.SECONDS);
             switch (answer) {
                 case ClusterFormation.Answer.Granted(var granted) -> {
-                    LOG.info(
-                            "no running cluster found; forming generation {}",
-                            granted);
+                    LOG.info("no running cluster found; forming generation {}", granted);
                     generation = granted;
                     Cluster.get(system).manager().tell(new Join(address(directory.selfNode())));
                     awaitMembership(FOUNDING);

@@ -29,7 +29,8 @@ final class DailyBackups implements AutoCloseable {
     private final BooleanSupplier leads;
     private final ActorSystem<?> system;
     private final Clock clock;
-    private final EachSecond looks = new EachSecond("daily-backups", "run scheduled backups", this::look);
+    private final EachSecond looks =
+            new EachSecond("daily-backups", "run scheduled backups", this::look);
 
     /**
      * What came of the last backup, until this node has read that in the journal. Before that the

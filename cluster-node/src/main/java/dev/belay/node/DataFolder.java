@@ -85,9 +85,7 @@ final class DataFolder {
 
     private static CannotStart unusable(Path folder, IOException e) {
         return new CannotStart(
-                "Cannot use data directory %s: %s"
-                        .formatted(folder, e.getMessage()),
-                e);
+                "Cannot use data directory %s: %s".formatted(folder, e.getMessage()), e);
     }
 
     /** Two processes on one folder would both believe to be this node. */

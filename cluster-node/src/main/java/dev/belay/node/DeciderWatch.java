@@ -46,9 +46,7 @@ final class DeciderWatch implements AutoCloseable {
         this.active = active;
         this.decidedHere = decidedHere;
         this.wake = wake;
-        this.looks =
-                new EachSecond(
-                        "decider-watch", "start VM coordinators", this::look);
+        this.looks = new EachSecond("decider-watch", "start VM coordinators", this::look);
     }
 
     void start() {

@@ -58,7 +58,8 @@ final class EncryptionKeeper {
         this.model = model;
         this.journal = journal;
         this.tunnel = tunnel;
-        this.looks = new EachSecond("encryption-keeper", "apply the encryption settings", this::look);
+        this.looks =
+                new EachSecond("encryption-keeper", "apply the encryption settings", this::look);
     }
 
     EachSecond looks() {

@@ -113,7 +113,9 @@ final class FenceAgentProgram implements FenceAgent {
                         "%s %s, then %s"
                                 .formatted(
                                         program,
-                                        off.answered(0) ? "accepted 'off'" : "failed: " + off.told(),
+                                        off.answered(0)
+                                                ? "accepted 'off'"
+                                                : "failed: " + off.told(),
                                         status.told()));
             }
             var refusal = metadata.refusal(program, SHORT_LOOK);

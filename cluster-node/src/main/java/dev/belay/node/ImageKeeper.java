@@ -101,7 +101,7 @@ final class ImageKeeper {
                     return;
                 }
             } catch (ExecutionException | TimeoutException e) {
-                LOG.debug("{} did not send image {}: {}", node.name(), image.name(), e);
+                LOG.debug("{} did not send image {}", node.name(), image.name(), e);
             } catch (IOException | RuntimeException e) {
                 tell(
                         "cannot fetch image %s from %s, will retry: %s"

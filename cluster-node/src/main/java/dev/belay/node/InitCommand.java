@@ -80,7 +80,7 @@ public final class InitCommand implements Callable<Integer> {
         try (var node = new OwnNode(ThisMachine.number(machine.config(), "belay.http.port"))) {
             return node.answer("POST", "/servers")
                     .map(ticket ->
-                            "Run this on the next machine within an hour:  belay join %s %s"
+                            "On the next machine, within an hour:  belay join %s %s"
                                     .formatted(
                                             ticket.getString("address"), ticket.getString("token")))
                     .orElse("The node is not responding yet. See: journalctl -u belay-node");

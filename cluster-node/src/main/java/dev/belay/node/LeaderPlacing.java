@@ -29,8 +29,7 @@ final class LeaderPlacing implements AutoCloseable {
         this.directory = directory;
         this.model = model;
         this.journal = journal;
-        this.looks =
-                new EachSecond("leader-placing", "check Raft leader placement", this::look);
+        this.looks = new EachSecond("leader-placing", "check Raft leader placement", this::look);
     }
 
     void start() {

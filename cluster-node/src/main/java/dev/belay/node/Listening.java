@@ -30,8 +30,7 @@ final class Listening {
     static CannotStart impossible(String address, int port, String key, IOException e) {
         var why = String.valueOf(e.getMessage());
         return new CannotStart(
-                "Cannot listen on %s:%d (%s): %s%s"
-                        .formatted(address, port, key, why, remedy(why)),
+                "Cannot listen on %s:%d (%s): %s%s".formatted(address, port, key, why, remedy(why)),
                 e);
     }
 

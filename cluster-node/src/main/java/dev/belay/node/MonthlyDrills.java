@@ -36,7 +36,8 @@ final class MonthlyDrills implements AutoCloseable {
     private final ServerName self;
     private final DrillKeeper drills;
     private final Clock clock;
-    private final EachSecond looks = new EachSecond("monthly-drills", "start a scheduled drill", this::look);
+    private final EachSecond looks =
+            new EachSecond("monthly-drills", "start a scheduled drill", this::look);
 
     /** Of the thread only: when the newest drill began of which the journal knows the end. */
     private final Map<ServerName, Instant> told = new HashMap<>();

@@ -57,8 +57,7 @@ public final class NodeCommand implements Callable<Integer> {
             return FAILED;
         } catch (RuntimeException | Error e) {
             // Nobody else would say it: the journal has made itself the handler of such ends.
-            System.err.println(
-                    "belay node: Unexpected error during startup:");
+            System.err.println("belay node: Unexpected error during startup:");
             e.printStackTrace();
             return FAILED;
         }

@@ -91,7 +91,9 @@ record QuietMoment(
 
     private static Outcome<GuestStreams> warned(Outcome<GuestStreams> begun, String why) {
         return withWarning(
-                begun, "the guest's file systems were not frozen, so the backup is only crash-consistent: " + why);
+                begun,
+                "the guest's file systems were not frozen, so the backup is only crash-consistent: "
+                        + why);
     }
 
     /** Puts a warning before the backup's other lines. */

@@ -98,7 +98,8 @@ final class RosterKeeper {
         if (copy.vote().isEmpty()) {
             takeVote();
         } else if (isToldOtherwise()) {
-            LOG.warn("this node's vote was revoked before it took effect; restarting the node process");
+            LOG.warn(
+                    "this node's vote was revoked before it took effect; restarting the node process");
             vote(copy.voteOf(copy.self()));
             startAnew.run();
         } else if (hasLostVote()) {
@@ -107,7 +108,8 @@ final class RosterKeeper {
                 leave.run();
                 return;
             }
-            LOG.warn("this node is no longer a voter; restarting the node process (VMs keep running)");
+            LOG.warn(
+                    "this node is no longer a voter; restarting the node process (VMs keep running)");
             startAnew.run();
         }
     }
@@ -174,7 +176,8 @@ final class RosterKeeper {
         if (seat.isEmpty()) {
             leave.run();
         } else if (seat.get().votes()) {
-            LOG.warn("this node is becoming a voter; restarting the node process (VMs keep running)");
+            LOG.warn(
+                    "this node is becoming a voter; restarting the node process (VMs keep running)");
             vote(seat.get().vote());
             startAnew.run();
         }

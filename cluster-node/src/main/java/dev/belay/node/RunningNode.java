@@ -116,9 +116,7 @@ public final class RunningNode {
         settings.fenceAgents()
                 .forNobody()
                 .forEach(name ->
-                        LOG.warn(
-                                "belay.fencing.agents has an entry for unknown node {}",
-                                name));
+                        LOG.warn("belay.fencing.agents has an entry for unknown node {}", name));
         ProcessWeight.raise();
         DataFolder.take(settings.dataDir(), settings.self().name().value());
         // Before anything is said to other nodes.

@@ -72,8 +72,7 @@ final class VersionKeeper implements AutoCloseable {
         this.hasVms = hasVms;
         this.lifelines = lifelines;
         this.remember = remember;
-        this.looks =
-                new EachSecond("version-keeper", "check node versions", this::look);
+        this.looks = new EachSecond("version-keeper", "check node versions", this::look);
     }
 
     void start() {

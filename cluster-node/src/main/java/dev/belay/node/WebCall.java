@@ -105,9 +105,7 @@ final class WebCall {
                         location.isPresent()
                                 ? "use the redirect target instead: " + location.get()
                                 : new String(body.readNBytes(MAX_ANSWER), StandardCharsets.UTF_8);
-                return "HTTP status "
-                        + response.statusCode()
-                        + (said.isBlank() ? "" : ": " + said);
+                return "HTTP status " + response.statusCode() + (said.isBlank() ? "" : ": " + said);
             }
         } finally {
             client.shutdownNow();
@@ -124,8 +122,7 @@ final class WebCall {
             }
         }
         return switch (failure) {
-            case ConnectException _ ->
-                    "cannot connect. Check the host, port and firewall";
+            case ConnectException _ -> "cannot connect. Check the host, port and firewall";
             case IllegalArgumentException _ ->
                     "the URL is invalid. Percent-encode special characters";
             case SSLException _ -> "TLS failed: " + failure.getMessage();

@@ -47,7 +47,8 @@ final class WholeCopies {
         var name = vm.vm().spec().name();
         return switch (vm) {
             case VmState.Copying _ ->
-                    "VM '%s' is syncing to another server; wait for the sync to finish".formatted(name);
+                    "VM '%s' is syncing to another server; wait for the sync to finish"
+                            .formatted(name);
             case VmState.Stopped _ ->
                     "VM '%s' has never run, so its disks do not exist yet; start it once"
                             .formatted(name);
@@ -55,7 +56,8 @@ final class WholeCopies {
                     "VM '%1$s' is waiting to start. Stop it first: belay vm stop %1$s --wait"
                             .formatted(name);
             default ->
-                    "VM '%s' is starting, stopping or failing over; try again in a moment".formatted(name);
+                    "VM '%s' is starting, stopping or failing over; try again in a moment"
+                            .formatted(name);
         };
     }
 }

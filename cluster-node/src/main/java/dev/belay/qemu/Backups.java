@@ -48,12 +48,14 @@ record Backups(SharedParts shared, Pairs pairs) {
         var vm = job.disks().vm();
         if (shared.saved().size() >= MOST) {
             throw new HypervisorException(
-                    "%d backups are already running on that server; try again when one has finished".formatted(MOST),
+                    "%d backups are already running on that server; try again when one has finished"
+                            .formatted(MOST),
                     true);
         }
         if (!shared.saved().add(vm)) {
             throw new HypervisorException(
-                    "a backup of '%s' is already in progress; wait for it to finish".formatted(vm), false);
+                    "a backup of '%s' is already in progress; wait for it to finish".formatted(vm),
+                    false);
         }
         Runnable release = () -> shared.saved().remove(vm);
         return Backup.begin(
@@ -126,8 +128,7 @@ record Backups(SharedParts shared, Pairs pairs) {
                                 });
         if (!taken) {
             throw new HypervisorException(
-                    "'%s' is syncing or migrating; try again in a moment"
-                            .formatted(right.vm()),
+                    "'%s' is syncing or migrating; try again in a moment".formatted(right.vm()),
                     true);
         }
     }

@@ -42,7 +42,8 @@ final class FileTrouble {
         }
         if (!Files.isRegularFile(file) && !isDisk(file)) {
             return Optional.of(
-                    shown + " is a pipe or other special file. Save its contents to a regular file.");
+                    shown
+                            + " is a pipe or other special file. Save its contents to a regular file.");
         }
         return Files.isReadable(file)
                 ? Optional.empty()
@@ -71,7 +72,8 @@ final class FileTrouble {
                             closed.get(), owner(closed.get()), Tool.word(closed.get().toString()));
         }
         if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
-            return " is a symlink to %s, which does not exist on this server.".formatted(target(file));
+            return " is a symlink to %s, which does not exist on this server."
+                    .formatted(target(file));
         }
         var name = file.toString();
         return !name.strip().equals(name) && Files.exists(Path.of(name.strip()))

@@ -205,7 +205,8 @@ final class FoundReplicas {
                         new ReplicaEvent.Ended(
                                 right,
                                 Cause.DIED,
-                                buried.map(ReplicaStatus::detail).orElse("the instance was cleaned up")));
+                                buried.map(ReplicaStatus::detail)
+                                        .orElse("the instance was cleaned up")));
                 return;
             } catch (IOException | RuntimeException e) {
                 log.debug("{}: cleanup failed again", right, e);

@@ -149,7 +149,10 @@ public final class Installation {
         var minor = Integer.parseInt(version.group(2));
         if (major < MAJOR || (major == MAJOR && minor < MINOR)) {
             problems.add(
-                    new Lack(QEMU, program + " is " + version.group() + ", which is too old.", INSTALL));
+                    new Lack(
+                            QEMU,
+                            program + " is " + version.group() + ", which is too old.",
+                            INSTALL));
         }
     }
 
@@ -160,7 +163,9 @@ public final class Installation {
         var told = WHOLE_VERSION.matcher(result.output());
         if (!result.ok() || !told.find()) {
             throw new HypervisorException(
-                    settings.system() + " --version did not report a version: " + result.complaint(),
+                    settings.system()
+                            + " --version did not report a version: "
+                            + result.complaint(),
                     true);
         }
         return told.group(1);
@@ -189,9 +194,7 @@ public final class Installation {
         return QemuBuild.of(settings.system())
                 .orElseThrow(() ->
                         new HypervisorException(
-                                "QEMU is missing: no executable at "
-                                        + settings.system()
-                                        + ".",
+                                "QEMU is missing: no executable at " + settings.system() + ".",
                                 true));
     }
 

@@ -155,7 +155,8 @@ final class InstalledQemu {
         var line = Remains.arguments(Path.of("/proc/" + pid));
         if (line.isEmpty()) {
             throw new HypervisorException(
-                    "%s is not running on this server: process %d has exited".formatted(replica.right(), pid),
+                    "%s is not running on this server: process %d has exited"
+                            .formatted(replica.right(), pid),
                     false);
         }
         otherMachine(
@@ -164,7 +165,8 @@ final class InstalledQemu {
                         QemuCommand.cpu(settings, spec))
                 .ifPresent(other -> {
                     throw new HypervisorException(
-                            "%s is still running with %s %s".formatted(replica.right().vm(), other, then),
+                            "%s is still running with %s %s"
+                                    .formatted(replica.right().vm(), other, then),
                             false);
                 });
     }
@@ -184,8 +186,7 @@ final class InstalledQemu {
         return ownCpu.equals(cpu.isBlank() ? "" : cpu)
                 ? Optional.empty()
                 : Optional.of(
-                        "CPU model '%s' but belay.qemu.cpu is now '%s',"
-                                .formatted(ownCpu, cpu));
+                        "CPU model '%s' but belay.qemu.cpu is now '%s',".formatted(ownCpu, cpu));
     }
 
     /** Empty when it is not there. */

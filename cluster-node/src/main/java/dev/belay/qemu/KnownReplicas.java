@@ -41,7 +41,8 @@ final class KnownReplicas {
     Replica requireRunning(RunRight right) {
         return find(right)
                 .filter(replica -> replica.right().equals(right) && replica.isRunning())
-                .orElseThrow(() -> new HypervisorException(right + " is not running on this server.", false));
+                .orElseThrow(() ->
+                        new HypervisorException(right + " is not running on this server.", false));
     }
 
     void add(Replica replica) {

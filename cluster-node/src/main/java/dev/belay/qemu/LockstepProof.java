@@ -229,8 +229,7 @@ final class LockstepProof {
                 log.warn("Lockstep is unavailable on this server: {}", unproven.orElseThrow());
             }
             if (!Waiting.millis(POLL_MILLIS) || !isInstalled()) {
-                throw new HypervisorException(
-                        "canceled while waiting for " + holder.get(), false);
+                throw new HypervisorException("canceled while waiting for " + holder.get(), false);
             }
         }
     }

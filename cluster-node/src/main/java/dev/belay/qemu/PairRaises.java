@@ -295,8 +295,7 @@ final class PairRaises {
                     .notUndone();
         }
         return new HypervisorException(
-                what
-                        + ". The VM keeps running standalone and no data was lost. Belay will retry.",
+                what + ". The VM keeps running standalone and no data was lost. Belay will retry.",
                 !(why instanceof HypervisorException expected) || expected.worthTryingElsewhere());
     }
 

@@ -111,7 +111,8 @@ final class Pairs {
         var half = halves.get(secondary);
         if (half == null || !half.state().isSecondary()) {
             throw new HypervisorException(
-                    secondary + " is already running on this server, but not as a secondary.", false);
+                    secondary + " is already running on this server, but not as a secondary.",
+                    false);
         }
         return half.state().at();
     }
@@ -122,7 +123,8 @@ final class Pairs {
         if (half == null || !half.state().partner().equals(primary)) {
             return CompletableFuture.failedFuture(
                     new HypervisorException(
-                            secondary + " is not the secondary of " + primary + " on this server.", false));
+                            secondary + " is not the secondary of " + primary + " on this server.",
+                            false));
         }
         switch (half.state().at().purpose()) {
             case LOCKSTEP -> {
@@ -148,7 +150,8 @@ final class Pairs {
         var half = halves.get(primary);
         if (half == null || !half.state().partner().equals(holder)) {
             throw new HypervisorException(
-                    primary + " is not mirrored to " + holder + " and cannot switch to its disks.", false);
+                    primary + " is not mirrored to " + holder + " and cannot switch to its disks.",
+                    false);
         }
         half.borrowDisks();
     }
@@ -201,7 +204,9 @@ final class Pairs {
         for (var keeper : keepers) {
             try {
                 if (!keeper.join(Duration.ofNanos(Math.max(1, end - System.nanoTime())))) {
-                    log.warn("{} timed out; continuing without waiting for its VM", keeper.getName());
+                    log.warn(
+                            "{} timed out; continuing without waiting for its VM",
+                            keeper.getName());
                 }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
@@ -214,7 +219,8 @@ final class Pairs {
         try {
             half.vouching().keep(longer);
         } catch (IOException | RuntimeException e) {
-            log.warn("{} cannot be kept running during the node restart", half.replica().right(), e);
+            log.warn(
+                    "{} cannot be kept running during the node restart", half.replica().right(), e);
         }
     }
 

@@ -117,7 +117,8 @@ final class QemuServerLook implements ServerLook {
         try {
             warnings.addAll(inventory.ofEarlierCluster(spec));
         } catch (IOException e) {
-            log.warn("Could not check whether a previous cluster left disks for {}", spec.name(), e);
+            log.warn(
+                    "Could not check whether a previous cluster left disks for {}", spec.name(), e);
         }
         return new Fitness(said.problems(), warnings, said.formats());
     }

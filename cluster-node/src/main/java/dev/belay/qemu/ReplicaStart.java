@@ -44,12 +44,19 @@ import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Runs the steps that start one replica. An abort or an expired lease can stop the sequence at any step. All methods block. */
+/**
+ * Runs the steps that start one replica. An abort or an expired lease can stop the sequence at any
+ * step. All methods block.
+ */
 final class ReplicaStart {
     private static final Logger log = LoggerFactory.getLogger(ReplicaStart.class);
     private static final Duration CONTINUE_LIMIT = Duration.ofSeconds(10);
 
-    /** How long one attempt waits for a disk lock. NFS releases a failed server's locks after 90 s, which retries cover. A longer wait would delay reporting that something else is using the disk. */
+    /**
+     * How long one attempt waits for a disk lock. NFS releases a failed server's locks after 90 s,
+     * which retries cover. A longer wait would delay reporting that something else is using the
+     * disk.
+     */
     private static final Duration LOCK_LIMIT = Duration.ofSeconds(30);
 
     private final QemuSettings settings;
@@ -92,7 +99,10 @@ final class ReplicaStart {
         undoneWhenItFails(() -> steps(past));
     }
 
-    /** Starts the receiving side of lockstep, a mirror or a migration. Returns once QEMU (for a mirror, the storage daemon) is listening for the primary. Cleans up on failure. */
+    /**
+     * Starts the receiving side of lockstep, a mirror or a migration. Returns once QEMU (for a
+     * mirror, the storage daemon) is listening for the primary. Cleans up on failure.
+     */
     void runSecond(PairPurpose purpose, RunRight primary, Past past) throws IOException {
         undoneWhenItFails(() -> {
             switch (purpose) {
@@ -282,7 +292,8 @@ final class ReplicaStart {
     }
 
     /**
-     * Starts a migration target next to a mirror's storage daemon, for the guest that is using the mirror's disks. On failure the mirror is unchanged.
+     * Starts a migration target next to a mirror's storage daemon, for the guest that is using the
+     * mirror's disks. On failure the mirror is unchanged.
      *
      * @return the address on which the target listens
      */
@@ -316,7 +327,10 @@ final class ReplicaStart {
         gate.guard(taps, onlyCompared);
     }
 
-    /** Installs the packet filter before attaching the taps to their bridges. Taps left by the previous epoch are reused, with their output still blocked. */
+    /**
+     * Installs the packet filter before attaching the taps to their bridges. Taps left by the
+     * previous epoch are reused, with their output still blocked.
+     */
     private void connectNetwork(VmSpec spec) {
         boolean onlyCompared = spec.level() == Level.SYSTEM;
         guard(
@@ -344,7 +358,9 @@ final class ReplicaStart {
         startStorage(right, spec, prepare, served, false);
     }
 
-    /** @param mayBeLocked whether a server that previously ran this VM may still hold a disk lock */
+    /**
+     * @param mayBeLocked whether a server that previously ran this VM may still hold a disk lock
+     */
     private void startStorage(
             RunRight right, VmSpec spec, Prepare prepare, List<Integer> served, boolean mayBeLocked)
             throws IOException {
@@ -424,7 +440,8 @@ final class ReplicaStart {
             return connect.with(settings.patience());
         } catch (QmpException e) {
             throw new HypervisorException(
-                    program + " is not responding on QMP: " + e.getMessage() + "; " + words(role), true);
+                    program + " is not responding on QMP: " + e.getMessage() + "; " + words(role),
+                    true);
         }
     }
 

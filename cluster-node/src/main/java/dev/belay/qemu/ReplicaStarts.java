@@ -78,7 +78,8 @@ final class ReplicaStarts {
     }
 
     /**
-     * Returns the replica for the attempt's run right, starting it if necessary. Older replicas of the VM are killed first.
+     * Returns the replica for the attempt's run right, starting it if necessary. Older replicas of
+     * the VM are killed first.
      *
      * @param qemu called only if the replica has to be started
      */

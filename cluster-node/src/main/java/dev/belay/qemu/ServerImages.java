@@ -159,8 +159,7 @@ final class ServerImages implements ImageStore {
                             percent -> {
                                 refuseWithoutRoomAt(percent, image.bytes());
                                 lacking.put(
-                                        image.reference(),
-                                        "%d%% transferred".formatted(percent));
+                                        image.reference(), "%d%% transferred".formatted(percent));
                             });
             if (written.bytes() != image.bytes() || !written.sum().equals(image.sum())) {
                 throw new IOException(

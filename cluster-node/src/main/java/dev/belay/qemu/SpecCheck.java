@@ -88,7 +88,8 @@ public final class SpecCheck {
 
     private static void illegal(NicSpec nic, List<String> problems) {
         if (!MAC.matcher(nic.mac()).matches()) {
-            problems.add("'" + nic.mac() + "' is not a valid MAC address (example: 52:54:00:12:34:56).");
+            problems.add(
+                    "'" + nic.mac() + "' is not a valid MAC address (example: 52:54:00:12:34:56).");
         }
         if (!INTERFACE.matcher(nic.bridge()).matches()) {
             problems.add("'" + nic.bridge() + "' is not a valid bridge name.");
@@ -253,7 +254,9 @@ public final class SpecCheck {
                 case LegRoom.None(var why) -> problems.add(why);
             }
         } catch (IOException | HypervisorException e) {
-            problems.add("Disk '%s' cannot be stored on this server: %s".formatted(disk.name(), e.getMessage()));
+            problems.add(
+                    "Disk '%s' cannot be stored on this server: %s"
+                            .formatted(disk.name(), e.getMessage()));
         }
     }
 

@@ -142,7 +142,8 @@ final class TrialPair implements LockstepProof.Trial {
                         () -> first.checkpoints(primary) >= CHECKPOINTS);
         if (!passed) {
             throw new HypervisorException(
-                    "only %d of %d completed".formatted(first.checkpoints(primary), CHECKPOINTS), false);
+                    "only %d of %d completed".formatted(first.checkpoints(primary), CHECKPOINTS),
+                    false);
         }
         doing = "failing over to the secondary";
         get(first.replicas().stop(VM, primary.epoch(), StopMode.KILL), end);
@@ -150,7 +151,8 @@ final class TrialPair implements LockstepProof.Trial {
         if (second.replicas().running().stream()
                 .noneMatch(status ->
                         status.running() && status.pairRole() instanceof PairRole.Alone)) {
-            throw new HypervisorException("the secondary is not running: " + second.replicas().running(), false);
+            throw new HypervisorException(
+                    "the secondary is not running: " + second.replicas().running(), false);
         }
     }
 
@@ -174,8 +176,7 @@ final class TrialPair implements LockstepProof.Trial {
                         .exceptionallyCompose(e ->
                                 CompletableFuture.failedFuture(
                                         e instanceof java.util.concurrent.TimeoutException
-                                                ? new HypervisorException(
-                                                        "timed out", true)
+                                                ? new HypervisorException("timed out", true)
                                                 : e)));
     }
 

@@ -45,7 +45,7 @@ export function view({ overview: { status, nodes, vms }, me, forecast, drill, na
 const tried = ({ startedAt, sentence, vms }) => html`<h2>Last drill</h2>
   <p>${time(startedAt)}: ${sentence}.</p>
   ${vms.length ? html`<div class="steps"><table>
-    <thead><tr><th>VM</th><th>Predicted</th><th>Actual</th></tr></thead>
+    <thead><tr><th>VM</th><th>Predicted</th><th>Measured</th></tr></thead>
     <tbody>${vms.map((vm) => html`<tr><td>${vm.vm}</td><td>${say(vm.forecast).word}</td><td>${vm.measured ? say(vm.measured).word : '…'}</td></tr>`)}</tbody>
   </table></div>` : nothing}`;
 

@@ -464,8 +464,7 @@ class CliTest {
         node.admin.serversObey = false;
 
         assertThat(belay("vm protect web --level system --wait --timeout 1")).isEqualTo(1);
-        assertThat(err())
-                .contains("'web'", "Lockstep within 1 s", "is Running");
+        assertThat(err()).contains("'web'", "Lockstep within 1 s", "is Running");
     }
 
     @Test
@@ -528,9 +527,7 @@ class CliTest {
         node.admin.witnessAhead = Optional.of(Duration.ofMillis(-90_400));
 
         assertThat(belay("server list")).isZero();
-        assertThat(out())
-                .startsWith("CLOCKS DIFFER: ")
-                .contains("gamma is 90 s behind", "NAME ");
+        assertThat(out()).startsWith("CLOCKS DIFFER: ").contains("gamma is 90 s behind", "NAME ");
         assertThat(belay("server show gamma")).isZero();
         assertThat(out()).contains("-90");
     }
@@ -626,13 +623,7 @@ class CliTest {
         var closed = "http://127.0.0.1:" + closedPort();
 
         assertThat(belay("vm list --api " + closed)).isEqualTo(1);
-        assertThat(err())
-                .contains(
-                        "Tried: " + closed,
-                        "refused",
-                        "--api",
-                        "BELAY_API",
-                        "--lab");
+        assertThat(err()).contains("Tried: " + closed, "refused", "--api", "BELAY_API", "--lab");
     }
 
     @Test
@@ -781,7 +772,10 @@ class CliTest {
         node.admin.upgradeBeta();
         belay("vm create -f " + spec);
         assertThat(belay("server maintenance alpha --timeout 20")).isEqualTo(1);
-        assertThat(err()).contains("'alpha' could not be fully evacuated: web: ", "belay server activate alpha");
+        assertThat(err())
+                .contains(
+                        "'alpha' could not be fully evacuated: web: ",
+                        "belay server activate alpha");
         assertThat(belay("server maintenance alpha --no-wait --restart-vms")).isZero();
         assertThat(out()).contains("alpha: ", "in maintenance");
     }

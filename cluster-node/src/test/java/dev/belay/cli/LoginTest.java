@@ -96,8 +96,7 @@ class LoginTest {
         assertThat(belay("short\n", "login", address, word)).isEqualTo(1);
         assertThat(said.toString()).contains("8 characters");
         assertThat(belay("correct horse\n", "login", address, word)).isZero();
-        assertThat(said.toString())
-                .contains("ada, operator of web*", "30 days");
+        assertThat(said.toString()).contains("ada, operator of web*", "30 days");
 
         assertThat(belay("", "vm", "start", "shop")).isEqualTo(1);
         assertThat(said.toString()).contains("access to VM 'shop'");
@@ -220,8 +219,7 @@ class LoginTest {
                                 "--token-file",
                                 token))
                 .isEqualTo(1);
-        assertThat(said.toString())
-                .contains("role operator", "prometheus", "viewer");
+        assertThat(said.toString()).contains("role operator", "prometheus", "viewer");
         assertThat(belay("", "token", "list", "--api", api)).isZero();
         assertThat(said.toString())
                 .contains("prometheus", "VIEWER")

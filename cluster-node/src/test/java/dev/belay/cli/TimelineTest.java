@@ -32,8 +32,7 @@ class TimelineTest {
 
     @Test
     void aRestartOnTheSameServerIsNoMove() throws JsonProcessingException {
-        assertThat(printed("\"alpha\"", "700"))
-                .startsWith("Failover 1: stays on alpha, 0.700 s");
+        assertThat(printed("\"alpha\"", "700")).startsWith("Failover 1: stays on alpha, 0.700 s");
     }
 
     @Test

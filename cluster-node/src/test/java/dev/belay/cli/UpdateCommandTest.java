@@ -146,7 +146,8 @@ class UpdateCommandTest {
 
         var alone = nodes(true, false);
         UpdateGuard.refuseWithoutMajority(alone, "alpha");
-        assertThat(UpdateGuard.price(alone, "alpha").orElseThrow()).contains("alpha", "only voting node");
+        assertThat(UpdateGuard.price(alone, "alpha").orElseThrow())
+                .contains("alpha", "only voting node");
         assertThat(UpdateGuard.price(nodes(false, true), "alpha")).isEmpty();
     }
 

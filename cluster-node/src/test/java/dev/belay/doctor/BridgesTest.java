@@ -52,7 +52,9 @@ class BridgesTest {
         assertThat(judge(DOCKER)).extracting(Finding::verdict).containsExactly(Verdict.BAD);
         assertThat(judge(BR0, port(3, "eth0", BR0, false)))
                 .extracting(Finding::fact)
-                .singleElement().asString().contains("cannot reach", "eth0", "no carrier");
+                .singleElement()
+                .asString()
+                .contains("cannot reach", "eth0", "no carrier");
     }
 
     @Test
@@ -74,6 +76,8 @@ class BridgesTest {
     void belaysOwnBridgesAreNotForVms() {
         assertThat(judge(bridge(7, "bly12abd123456", false)))
                 .extracting(Finding::fact)
-                .singleElement().asString().contains("No bridge");
+                .singleElement()
+                .asString()
+                .contains("No bridge");
     }
 }

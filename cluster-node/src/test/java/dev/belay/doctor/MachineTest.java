@@ -64,8 +64,7 @@ class MachineTest {
         assertThat(virtualisation("vmx", "hypervisor").remedy()).contains("modprobe kvm_intel");
         assertThat(virtualisation("svm").remedy()).contains("modprobe kvm_amd");
         assertThat(virtualisation("hypervisor").remedy()).contains("nested");
-        assertThat(virtualisation("sse").remedy())
-                .contains("BIOS", "VT-x");
+        assertThat(virtualisation("sse").remedy()).contains("BIOS", "VT-x");
         assertThat(virtualisation("sse").verdict()).isEqualTo(Verdict.POOR);
     }
 

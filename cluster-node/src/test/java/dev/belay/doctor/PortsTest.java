@@ -85,7 +85,9 @@ class PortsTest {
     void aNodeThatRunsHasItsPorts() {
         assertThat(own(true, "tcp LISTEN 0 1 *:7356 *:* users:((\"java\",pid=7,fd=6))"))
                 .extracting(Finding::fact)
-                .singleElement().asString().contains("in use by Belay", "7356, 7359");
+                .singleElement()
+                .asString()
+                .contains("in use by Belay", "7356, 7359");
         assertThat(own(true)).extracting(Finding::fact).first().asString().contains("free: 7356");
     }
 

@@ -55,11 +55,11 @@ class RunningHereTest {
 
         assertThat(here().look())
                 .anySatisfy(finding -> {
- assertThat(finding.about()).isEqualTo("clock of gamma");
- assertThat(finding.verdict()).isEqualTo(Finding.Verdict.POOR);
- assertThat(finding.fact()).contains("7 s behind");
- assertThat(finding.remedy()).contains("NTP");
- });
+                    assertThat(finding.about()).isEqualTo("clock of gamma");
+                    assertThat(finding.verdict()).isEqualTo(Finding.Verdict.POOR);
+                    assertThat(finding.fact()).contains("7 s behind");
+                    assertThat(finding.remedy()).contains("NTP");
+                });
     }
 
     @Test

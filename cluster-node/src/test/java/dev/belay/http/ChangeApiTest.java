@@ -192,7 +192,8 @@ class ChangeApiTest {
         node.admin.files.add(file("/legs/web/root.raw", false, 1));
         assertThat(yaml("POST", ALL + "?of=web&start=false", shop).status()).isEqualTo(201);
         assertThat(disks().findValuesAsText("free")).containsExactly("false");
-        assertThat(disks().findValuesAsText("explanation").getFirst()).contains("'shop'", "when it starts");
+        assertThat(disks().findValuesAsText("explanation").getFirst())
+                .contains("'shop'", "when it starts");
     }
 
     private static DiskFile file(String path, boolean aside, long began) {

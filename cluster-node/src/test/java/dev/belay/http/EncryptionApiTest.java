@@ -61,7 +61,10 @@ class EncryptionApiTest {
     @Test
     void onlyANodeThatIsOffCanHaveLostItsKey() {
         assertProblem(
-                node.send("DELETE", PATH + "?lostKey=alpha", "", ""), 409, "conflict", "alpha is reachable");
+                node.send("DELETE", PATH + "?lostKey=alpha", "", ""),
+                409,
+                "conflict",
+                "alpha is reachable");
         assertProblem(
                 node.send("DELETE", PATH + "?lostKey=nobody", "", ""), 404, "server-not-found");
         node.admin.alphaAnswers = false;

@@ -219,8 +219,7 @@ class HttpApiTest {
         node.admin.outlook = new Outlook(Map.of(), Map.of(WEB, Duration.ofSeconds(230)));
         vm = node.get("/api/v1/vms/web").body();
         assertThat(vm.at("/progress/secondsLeft").asInt()).isEqualTo(230);
-        assertThat(vm.path("explanation").asText())
-                .contains(" 0%", "4 minutes", "protected");
+        assertThat(vm.path("explanation").asText()).contains(" 0%", "4 minutes", "protected");
     }
 
     @ParameterizedTest
@@ -244,7 +243,9 @@ class HttpApiTest {
                 node.post("/api/v1/vms/web/protect?level=component"),
                 422,
                 "unsupported",
-                "COMPONENT", "'root'", "MIRRORED");
+                "COMPONENT",
+                "'root'",
+                "MIRRORED");
     }
 
     @Test
@@ -478,7 +479,8 @@ class HttpApiTest {
                 answer,
                 422,
                 "no-server-fits",
-                "alpha: only 1024 MiB", "1025 MiB",
+                "alpha: only 1024 MiB",
+                "1025 MiB",
                 "beta: only 512 MiB");
         assertThat(node.admin.requests).isEmpty();
     }

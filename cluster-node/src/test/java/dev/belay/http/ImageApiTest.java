@@ -121,7 +121,8 @@ class ImageApiTest {
                 create("kind: shared, image: debian", ""),
                 422,
                 "invalid-spec",
-                "disks[0].kind", "mirrored or ephemeral");
+                "disks[0].kind",
+                "mirrored or ephemeral");
         assertProblem(
                 create("kind: mirrored, format: raw, image: debian", ""),
                 422,
@@ -135,7 +136,11 @@ class ImageApiTest {
         create("kind: mirrored, sizeMiB: 64", ", image: win.iso");
 
         assertProblem(
-                node.send("DELETE", PATH + "/win.iso", "", ""), 409, "conflict", "in use", "VM web");
+                node.send("DELETE", PATH + "/win.iso", "", ""),
+                409,
+                "conflict",
+                "in use",
+                "VM web");
 
         assertThat(node.send("DELETE", "/api/v1/vms/web/cdroms/cd", "", "").status())
                 .isEqualTo(202);

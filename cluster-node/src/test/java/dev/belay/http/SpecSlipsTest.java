@@ -143,7 +143,6 @@ class SpecSlipsTest {
                         Parsed.class,
                         parsed ->
                                 assertThat(parsed.spec().disks().getFirst().path()).contains(path));
-        assertThat(told(WEB + disk.replace(path, "/srv/web\u200D")))
-                .contains("line 3", "U+200D");
+        assertThat(told(WEB + disk.replace(path, "/srv/web\u200D"))).contains("line 3", "U+200D");
     }
 }

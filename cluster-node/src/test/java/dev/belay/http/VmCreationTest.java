@@ -135,7 +135,8 @@ class VmCreationTest {
                 create("", TestNode.spec("db").replace("\"bridge\": \"br0\"", mac)),
                 422,
                 "invalid-spec",
-                "nics[0].mac: VM 'web'", "52:54:00:00:00:01 on br0");
+                "nics[0].mac: VM 'web'",
+                "52:54:00:00:00:01 on br0");
     }
 
     @Test
@@ -146,7 +147,8 @@ class VmCreationTest {
                 create("", DISK.formatted("db", "shared", "/srv/./data.raw")),
                 422,
                 "invalid-spec",
-                "disks[0].path: VM 'web'", "two writers");
+                "disks[0].path: VM 'web'",
+                "two writers");
         assertProblem(
                 create("", DISK.formatted("db", "ephemeral", "/srv/data.raw")),
                 422,
@@ -162,8 +164,7 @@ class VmCreationTest {
         assertThat(rescue.status()).isEqualTo(201);
         assertThat(rescue.body().path("warnings").toString()).contains("disk", "stopped VM 'web'");
 
-        assertProblem(
-                node.post("/api/v1/vms/web/start"), 409, "conflict", "VM 'rescue'", "disks");
+        assertProblem(node.post("/api/v1/vms/web/start"), 409, "conflict", "VM 'rescue'", "disks");
         node.post("/api/v1/vms/rescue/stop");
         assertThat(node.post("/api/v1/vms/web/start").status()).isEqualTo(202);
     }

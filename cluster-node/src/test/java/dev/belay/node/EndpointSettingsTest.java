@@ -77,8 +77,7 @@ class EndpointSettingsTest {
         var both = "certificate = %s, certificate-key = %s";
 
         assertThat(load(both.formatted(own.certificate(), own.key())).scheme()).isEqualTo("https");
-        assertRefused(
-                "certificate = " + own.certificate(), "belay.http.certificate-key must");
+        assertRefused("certificate = " + own.certificate(), "belay.http.certificate-key must");
         assertRefused("certificate-key = " + own.key(), "belay.http.certificate must");
         assertRefused(both.formatted(own.certificate(), other.key()), "does not match");
         assertRefused(both.formatted(own.key(), own.key()), "no PEM certificate");

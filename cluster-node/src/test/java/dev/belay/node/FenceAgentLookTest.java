@@ -121,8 +121,7 @@ class FenceAgentLookTest {
         assertThat(orders.off(BRAVO).get(20, TimeUnit.SECONDS).off()).isFalse();
         assertThat(actions()).doesNotContain("action=off");
         assertThat(new FenceAgentReport(folder).read().orElseThrow())
-                .hasEntrySatisfying(
-                        "bravo", why -> assertThat(why).contains("wrong machine"))
+                .hasEntrySatisfying("bravo", why -> assertThat(why).contains("wrong machine"))
                 // A node never switches off its own server.
                 .doesNotContainKey("alpha");
     }

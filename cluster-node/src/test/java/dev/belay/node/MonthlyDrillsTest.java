@@ -99,7 +99,6 @@ class MonthlyDrillsTest {
         assertThat(Status.of(SeenCluster.by(admin)).concerns())
                 .filteredOn(concern -> concern.kind() == Concern.Kind.DRILL)
                 .singleElement()
-                .satisfies(concern ->
-                        assertThat(concern.why()).contains("--switch-off"));
+                .satisfies(concern -> assertThat(concern.why()).contains("--switch-off"));
     }
 }

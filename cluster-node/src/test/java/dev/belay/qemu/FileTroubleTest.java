@@ -33,7 +33,8 @@ class FileTroubleTest {
     void theCauseIsNamed() throws IOException {
         assertThat(told(image)).isEqualTo("nothing");
         assertThat(told(folder)).contains("is a directory");
-        assertThat(told(folder.resolve("db.qcow2"))).endsWith("db.qcow2 does not exist on this server.");
+        assertThat(told(folder.resolve("db.qcow2")))
+                .endsWith("db.qcow2 does not exist on this server.");
         assertThat(told(Path.of(image + " ")))
                 .contains("web.qcow2 ' does not exist", "trailing space");
         var link = Files.createSymbolicLink(folder.resolve("link"), Path.of("/srv/none"));

@@ -49,8 +49,7 @@ class InstalledQemuTest {
                 .contains("11.1.3 is no longer available", "--version");
 
         Files.delete(dir.resolve("qemu"));
-        assertThat(installed.now().flatMap(Qemu::unproven).orElseThrow())
-                .contains("cannot find");
+        assertThat(installed.now().flatMap(Qemu::unproven).orElseThrow()).contains("cannot find");
     }
 
     @Test

@@ -63,8 +63,7 @@ class PairsTest {
     void aRaiseThatWasFoundIsEnded() throws IOException {
         var found = half(8);
 
-        assertThatThrownBy(() -> raises.endRaiseOnce(found))
-                .hasMessageContaining("not responding");
+        assertThatThrownBy(() -> raises.endRaiseOnce(found)).hasMessageContaining("not responding");
     }
 
     /** What was found is over, and the replica is on its way into lockstep with another one. */
@@ -76,8 +75,7 @@ class PairsTest {
         raises.endRaiseOnce(found);
 
         assertThat(PairState.read(replica.files())).contains(again.state());
-        assertThatThrownBy(() -> raises.endRaiseOnce(again))
-                .hasMessageContaining("not responding");
+        assertThatThrownBy(() -> raises.endRaiseOnce(again)).hasMessageContaining("not responding");
     }
 
     @Test

@@ -60,7 +60,8 @@ public final class Demo implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        say("Belay demo: VM failover in a lab cluster of two servers and a witness on this machine.");
+        say(
+                "Belay demo: VM failover in a lab cluster of two servers and a witness on this machine.");
         say("Each node runs in its own network namespace. The VMs are real QEMU guests.");
         say(
                 "(Belay normally quarantines a server that fails three times in an hour. The demo skips that.)");
@@ -143,12 +144,18 @@ public final class Demo implements Callable<Integer> {
 
     private void show(Lab lab) {
         say("All nodes are ready: " + String.join(", ", lab.nodes()) + ".");
-        say("Part 1: automatic restart. Creating VM '" + VM + "' with a mirrored disk at protection level 'restart'.");
+        say(
+                "Part 1: automatic restart. Creating VM '"
+                        + VM
+                        + "' with a mirrored disk at protection level 'restart'.");
         var guest = lab.vm(TestVm.of(VM).withDisk(TestVm.Disk.MIRRORED).withAwait(GUEST_PATIENCE));
         try (var client = new EchoClient(guest.address())) {
             client.start();
             await("a reply from the guest", GUEST_PATIENCE, () -> client.seen().replies() > 0);
-            say("A test client is sending a request to the VM at " + guest.address() + " every 50 ms.");
+            say(
+                    "A test client is sending a request to the VM at "
+                            + guest.address()
+                            + " every 50 ms.");
             var first = running(lab);
             say("The VM is running on " + first.node() + " (QEMU PID " + first.pid() + ").");
             await("the disk to be mirrored", GUEST_PATIENCE, () -> copy(lab).isPresent());
@@ -159,7 +166,11 @@ public final class Demo implements Callable<Integer> {
             say("The guest has written " + lines.append(LINES) + " test records to its disk.");
             Shell.pause(LOOK_AROUND.toMillis());
             var before = client.seen();
-            say(before.replies() + " replies received so far. Cutting power to " + first.node() + ".");
+            say(
+                    before.replies()
+                            + " replies received so far. Cutting power to "
+                            + first.node()
+                            + ".");
             failOver(lab, client, first);
             say("Test records on disk after the failover: " + lines.count() + " of " + LINES + ".");
             lab.start(first.node());
@@ -214,7 +225,9 @@ public final class Demo implements Callable<Integer> {
                         + " before the power cut, "
                         + (after.replies() - before)
                         + " after"
-                        + (after.wrong() == 0 ? ", all correct." : "; INCORRECT: " + after.wrong()));
+                        + (after.wrong() == 0
+                                ? ", all correct."
+                                : "; INCORRECT: " + after.wrong()));
         after.lastBeforeSilence()
                 .ifPresent(last -> say("Downtime seen by the client: " + seconds(last, reply)));
     }

@@ -22,7 +22,8 @@ final class DemoComponent {
 
     void show() {
         say.accept("");
-        say.accept("Part 3: disk failure. Creating VM '" + VM + "' at protection level 'component'.");
+        say.accept(
+                "Part 3: disk failure. Creating VM '" + VM + "' at protection level 'component'.");
         var guest =
                 lab.vm(
                         TestVm.of(VM)
@@ -35,13 +36,19 @@ final class DemoComponent {
         lines.append(LINES);
         try (var client = new SteadyClient(guest.address(), BETWEEN_LINES)) {
             lab.fail(server, PartFault.DISK_ERROR);
-            say.accept("The disk in " + server + " has failed: every read and write returns an error.");
+            say.accept(
+                    "The disk in "
+                            + server
+                            + " has failed: every read and write returns an error.");
             lines.append(LINES);
-            await("the VM to migrate off the degraded server", () -> !text("primary").equals(server));
+            await(
+                    "the VM to migrate off the degraded server",
+                    () -> !text("primary").equals(server));
             lines.append(LINES);
             var seen = client.seenSoon();
             if (!seen.isFlawless()) {
-                throw new LabException("the client lost its connection or got an incorrect reply: " + seen);
+                throw new LabException(
+                        "the client lost its connection or got an incorrect reply: " + seen);
             }
             say.accept(
                     "The VM kept running from its mirror and was live-migrated to %s. Slowest reply: %d ms. Test records on disk: %d of %d."

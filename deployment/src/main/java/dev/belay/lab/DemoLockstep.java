@@ -28,7 +28,10 @@ final class DemoLockstep {
 
     void show() {
         say.accept("");
-        say.accept("Part 2: fault tolerance. Creating VM '" + VM + "' at protection level 'system', which runs it on two servers in lockstep.");
+        say.accept(
+                "Part 2: fault tolerance. Creating VM '"
+                        + VM
+                        + "' at protection level 'system', which runs it on two servers in lockstep.");
         var guest =
                 lab.vm(
                         TestVm.of(VM)
@@ -64,16 +67,16 @@ final class DemoLockstep {
         var before = client.seen().replies();
         say.accept(
                 "Cut power to %s (%s) after %d replies."
-                        .formatted(
-                                dying,
-                                ranThere ? "the primary" : "the secondary",
-                                before));
+                        .formatted(dying, ranThere ? "the primary" : "the secondary", before));
         await(
                 "the VM to continue on the surviving server",
                 () -> isAloneWithout(dying) && client.seen().replies() > before + MORE_REPLIES);
         say.accept(
                 "%s %s. Slowest reply: %d ms."
-                        .formatted(ranThere ? "Failed over to" : "Still running on", text("primary"), flawless(client.seen()).longest().toMillis()));
+                        .formatted(
+                                ranThere ? "Failed over to" : "Still running on",
+                                text("primary"),
+                                flawless(client.seen()).longest().toMillis()));
         client.forget();
         lab.start(dying);
         say.accept(dying + " is powered on again. Restoring lockstep.");
@@ -94,7 +97,8 @@ final class DemoLockstep {
      */
     private static SteadyClient.Seen flawless(SteadyClient.Seen seen) {
         if (!seen.isFlawless()) {
-            throw new LabException("the client lost its connection or got an incorrect reply: " + seen);
+            throw new LabException(
+                    "the client lost its connection or got an incorrect reply: " + seen);
         }
         return seen;
     }

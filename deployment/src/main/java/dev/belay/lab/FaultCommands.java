@@ -128,10 +128,7 @@ final class FaultCommands {
                 names = "--direction",
                 defaultValue = "both",
                 converter = Words.DirectionWord.class,
-                description = {
-                    "Traffic to drop: in, out or both",
-                    "(default: ${DEFAULT-VALUE})."
-                })
+                description = {"Traffic to drop: in, out or both", "(default: ${DEFAULT-VALUE})."})
         private Lab.Direction direction = Lab.Direction.BOTH;
 
         @Option(
@@ -148,8 +145,14 @@ final class FaultCommands {
                         node.name,
                         "cut",
                         switch (direction) {
-                            case IN -> node.name + " no longer receives cluster traffic from " + other.get();
-                            case OUT -> other.get() + " no longer receives cluster traffic from " + node.name;
+                            case IN ->
+                                    node.name
+                                            + " no longer receives cluster traffic from "
+                                            + other.get();
+                            case OUT ->
+                                    other.get()
+                                            + " no longer receives cluster traffic from "
+                                            + node.name;
                             case BOTH ->
                                     node.name
                                             + " and "
@@ -162,7 +165,8 @@ final class FaultCommands {
                     node.name,
                     "cut",
                     switch (direction) {
-                        case IN -> "dropping all traffic to " + node.name + " on the cluster network";
+                        case IN ->
+                                "dropping all traffic to " + node.name + " on the cluster network";
                         case OUT ->
                                 "dropping all traffic from "
                                         + node.name

@@ -52,7 +52,8 @@ final class GuestLines {
             }
             return Long.parseLong(reply.split(" ", 2)[0]);
         } catch (IOException e) {
-            throw new LabException("the guest's disk service is not responding: " + e.getMessage(), e);
+            throw new LabException(
+                    "the guest's disk service is not responding: " + e.getMessage(), e);
         }
     }
 }

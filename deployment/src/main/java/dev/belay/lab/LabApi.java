@@ -136,7 +136,10 @@ final class LabApi {
         return ask(PATIENT, apis, path, method, body, failures)
                 .orElseThrow(() ->
                         new LabException(
-                                "no node accepted the request for " + path + ":\n  " + String.join("\n  ", failures)));
+                                "no node accepted the request for "
+                                        + path
+                                        + ":\n  "
+                                        + String.join("\n  ", failures)));
     }
 
     /**
@@ -250,8 +253,7 @@ final class LabApi {
         try {
             return LabStore.JSON.readTree(answer.body());
         } catch (JsonProcessingException e) {
-            throw new LabException(
-                    answer.uri() + " did not return JSON: " + shortened(answer), e);
+            throw new LabException(answer.uri() + " did not return JSON: " + shortened(answer), e);
         }
     }
 }

@@ -198,7 +198,8 @@ final class LabDisks {
             var left = store.getUsableSpace();
             if (left > 0) {
                 throw new LabException(
-                        "cannot fill the disk on %s: %d bytes are still free".formatted(server, left));
+                        "cannot fill the disk on %s: %d bytes are still free"
+                                .formatted(server, left));
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);

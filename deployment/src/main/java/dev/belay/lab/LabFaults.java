@@ -132,7 +132,8 @@ final class LabFaults {
      */
     void cut(String node, String other, Lab.Direction direction) {
         if (node.equals(other)) {
-            throw new LabUsageException(node + " cannot be cut off from itself; specify another node");
+            throw new LabUsageException(
+                    node + " cannot be cut off from itself; specify another node");
         }
         var state = lab.state();
         new LabNetwork(state)

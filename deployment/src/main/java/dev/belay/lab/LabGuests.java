@@ -146,7 +146,12 @@ final class LabGuests {
         while (true) {
             var answer = ask(address);
             if (answer.isPresent()) {
-                lab.progress().say("the guest at " + address + " is up (boot ID, uptime, requests served): " + answer.get());
+                lab.progress()
+                        .say(
+                                "the guest at "
+                                        + address
+                                        + " is up (boot ID, uptime, requests served): "
+                                        + answer.get());
                 return answer.get();
             }
             var now = System.nanoTime();

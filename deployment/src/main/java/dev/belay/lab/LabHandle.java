@@ -79,7 +79,8 @@ record LabHandle(LabStore store, String name, LabOptions.Progress progress) {
     /** Refuses a node that is off. */
     void requirePower(String node) {
         if (!isPowered(state().node(node).name())) {
-            throw new LabException(node + " is off; run `belay lab start " + node + "` to power it on");
+            throw new LabException(
+                    node + " is off; run `belay lab start " + node + "` to power it on");
         }
     }
 }

@@ -129,7 +129,8 @@ final class LabLook {
                 throw notReady("keeps exiting during startup", hopeless);
             }
             if (now - began > patience.toNanos()) {
-                throw notReady("did not become ready within " + patience.toSeconds() + " s", waiting);
+                throw notReady(
+                        "did not become ready within " + patience.toSeconds() + " s", waiting);
             }
             if (now - reported > TimeUnit.SECONDS.toNanos(REPORT_SECONDS)) {
                 reported = now;

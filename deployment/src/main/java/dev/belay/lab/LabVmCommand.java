@@ -27,7 +27,8 @@ final class LabVmCommand implements Callable<Integer> {
             names = "--level",
             defaultValue = "restart",
             converter = Words.LevelWord.class,
-            description = "Protection level: restart, component or system (default: ${DEFAULT-VALUE}).")
+            description =
+                    "Protection level: restart, component or system (default: ${DEFAULT-VALUE}).")
     private String level = "";
 
     @Option(
@@ -54,7 +55,8 @@ final class LabVmCommand implements Callable<Integer> {
             paramLabel = "SECONDS",
             defaultValue = "60",
             converter = Words.CountWord.class,
-            description = "How long to wait for the guest, and then for lockstep (default: ${DEFAULT-VALUE}).")
+            description =
+                    "How long to wait for the guest, and then for lockstep (default: ${DEFAULT-VALUE}).")
     private int timeout;
 
     private boolean isForTwo() {

@@ -28,13 +28,15 @@ final class LifeCommands {
         @Option(
                 names = "--servers",
                 defaultValue = "2",
-                description = "Number of servers, which run VMs: 1 to 10 (default: ${DEFAULT-VALUE}).")
+                description =
+                        "Number of servers, which run VMs: 1 to 10 (default: ${DEFAULT-VALUE}).")
         private int servers;
 
         @Option(
                 names = "--witnesses",
                 defaultValue = "1",
-                description = "Number of witnesses, which only vote: 0 to 5 (default: ${DEFAULT-VALUE}).")
+                description =
+                        "Number of witnesses, which only vote: 0 to 5 (default: ${DEFAULT-VALUE}).")
         private int witnesses;
 
         @Option(
@@ -54,9 +56,7 @@ final class LifeCommands {
                 description = "Give each node its own wall clock, for `belay lab clock`.")
         private boolean fakeClock;
 
-        @Option(
-                names = "--encrypted",
-                description = "Encrypt cluster traffic.")
+        @Option(names = "--encrypted", description = "Encrypt cluster traffic.")
         private boolean encrypted;
 
         @Option(names = "--replace", description = "Remove any existing lab with this name first.")

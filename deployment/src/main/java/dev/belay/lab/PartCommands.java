@@ -47,14 +47,16 @@ final class PartCommands {
             return common.done(
                     node.name,
                     "fail",
-                    "the %s on %s is now broken (%s)".formatted(part.word(), node.name, fault.how()));
+                    "the %s on %s is now broken (%s)"
+                            .formatted(part.word(), node.name, fault.how()));
         }
     }
 
     @Command(
             name = "repair",
             mixinStandardHelpOptions = true,
-            description = "Repair a node's disk or uplink. By default, repair both and undo all cuts.")
+            description =
+                    "Repair a node's disk or uplink. By default, repair both and undo all cuts.")
     static final class Repair implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
         @Mixin private CommonOptions.Node node = new CommonOptions.Node();

@@ -38,7 +38,9 @@ final class Words {
         var parts = TIME.matcher(word);
         if (!parts.matches()) {
             throw new TypeConversionException(
-                    "'" + word + "' is not a valid duration: use a number followed by ms, s, m or h, such as 90s");
+                    "'"
+                            + word
+                            + "' is not a valid duration: use a number followed by ms, s, m or h, such as 90s");
         }
         var number = Long.parseLong(parts.group(2));
         var size =
@@ -56,8 +58,7 @@ final class Words {
         @Override
         public Integer convert(String word) {
             if (!word.matches("[0-9]{1,9}") || Integer.parseInt(word) == 0) {
-                throw new TypeConversionException(
-                        "must be a positive integer, not '" + word + "'");
+                throw new TypeConversionException("must be a positive integer, not '" + word + "'");
             }
             return Integer.valueOf(word);
         }

@@ -48,7 +48,8 @@ class LabFaultTest extends StandInLabs {
             lab.killProcesses("bravo");
 
             until(() -> farewells(lab) > 0);
-            assertThatThrownBy(() -> lab.kill("alpha")).hasMessageContainingAll("alpha", "already off");
+            assertThatThrownBy(() -> lab.kill("alpha"))
+                    .hasMessageContainingAll("alpha", "already off");
         }
     }
 
@@ -183,7 +184,8 @@ class LabFaultTest extends StandInLabs {
             lab.heal("alpha");
             passes(lab, "5", true, true);
             assertThat(farewells(lab)).isZero();
-            assertThat(lab.lastLogLines("bravo", 100)).noneMatch(line -> line.contains("ended") || line.contains("exited"));
+            assertThat(lab.lastLogLines("bravo", 100))
+                    .noneMatch(line -> line.contains("ended") || line.contains("exited"));
         }
     }
 

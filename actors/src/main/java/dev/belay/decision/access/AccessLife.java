@@ -105,7 +105,8 @@ public final class AccessLife {
         if (length.compareTo(Duration.ofMinutes(1)) < 0 || length.compareTo(LONGEST_TOKEN) > 0) {
             return rejected(
                     Reason.UNSUPPORTED,
-                    "Token lifetime must be between 1 minute and %d days".formatted(LONGEST_TOKEN.toDays()));
+                    "Token lifetime must be between 1 minute and %d days"
+                            .formatted(LONGEST_TOKEN.toDays()));
         }
         return refusal(accounts, token.name(), token.may(), accounts.tokens().size())
                 .<Decision<AccessEvent, Void>>map(why -> why)

@@ -51,7 +51,8 @@ public final class EncryptionLife {
                             || state.of(node).flatMap(NodeKey::next).isPresent() ->
                     new Ignored<>("already in progress");
             case EncryptionInput.RenewKey(var node) when state.of(node).isEmpty() ->
-                    new Rejected<>(Reason.CONFLICT, "%s has not published a key yet".formatted(node));
+                    new Rejected<>(
+                            Reason.CONFLICT, "%s has not published a key yet".formatted(node));
             case EncryptionInput.RenewKey(var node) -> accepted(new KeyRenewalAsked(at, node));
             case EncryptionInput.Begin _ when state.changes() > 0 ->
                     new Ignored<>("encryption already configured");

@@ -40,7 +40,7 @@ public record Outlook(Map<VmName, Integer> turns, Map<VmName, Duration> copies) 
         }
         long minutes = left.plusSeconds(30).toMinutes();
         if (minutes <= 1) {
-            return " About a minute or less until %s.".formatted(until);
+            return " About a minute until %s.".formatted(until);
         }
         return minutes < 120
                 ? " About %d minutes until %s.".formatted(minutes, until)

@@ -50,7 +50,8 @@ public final class RosterLife {
             case RosterInput.Invite _ when roster.nodes().size() >= MOST ->
                     new Rejected<>(
                             Reason.CONFLICT,
-                            "A cluster can have at most %d nodes. Create a second cluster".formatted(MOST));
+                            "A cluster can have at most %d nodes. Create a second cluster"
+                                    .formatted(MOST));
             case RosterInput.Invite _
                     when roster.invitations().stream().filter(one -> isOpen(one, at)).count()
                             >= MOST_TOKENS ->
@@ -112,10 +113,12 @@ public final class RosterLife {
         }
         if (token.get().usedBy().isPresent()) {
             return Optional.of(
-                    "This token was already used by %s. %s".formatted(token.get().usedBy().get(), another));
+                    "This token was already used by %s. %s"
+                            .formatted(token.get().usedBy().get(), another));
         }
         if (!token.get().end().isAfter(at)) {
-            return Optional.of("This token has expired (tokens are valid for one hour). " + another);
+            return Optional.of(
+                    "This token has expired (tokens are valid for one hour). " + another);
         }
         if (join.insteadOf().isPresent() && roster.node(join.insteadOf().get()).isEmpty()) {
             return Optional.of(

@@ -26,8 +26,7 @@ final class BackupConcern {
         var condition = Optional.ofNullable(conditions.get(vm));
         var end = "remove its backup schedule: belay vm backup %s --every never".formatted(vm);
         if (condition.isEmpty()) {
-            return missed(
-                    plan, "The VM no longer exists.", "Restore it, or %s".formatted(end));
+            return missed(plan, "The VM no longer exists.", "Restore it, or %s".formatted(end));
         }
         if (!condition.get().isUp() && plan.failed().isEmpty()) {
             return missed(
@@ -56,7 +55,11 @@ final class BackupConcern {
 
     private static Concern missed(BackupPlan plan, String why, String todo) {
         return concern(
-                plan, Optional.empty(), "The backup of %s is overdue".formatted(plan.vm()), why, todo);
+                plan,
+                Optional.empty(),
+                "The backup of %s is overdue".formatted(plan.vm()),
+                why,
+                todo);
     }
 
     private static Concern concern(

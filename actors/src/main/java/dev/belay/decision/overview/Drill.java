@@ -144,7 +144,9 @@ public record Drill(
         }
         if (seen.view().disarming().isPresent()) {
             // VMs would lose their second copies, and get no new ones.
-            return Optional.of("Cannot run a drill while %s".formatted(seen.view().disarming().get().inWords()));
+            return Optional.of(
+                    "Cannot run a drill while %s"
+                            .formatted(seen.view().disarming().get().inWords()));
         }
         var lost =
                 seen.nodes().stream()
@@ -153,7 +155,8 @@ public record Drill(
                         .collect(Collectors.joining(" and "));
         if (!lost.isEmpty()) {
             return Optional.of(
-                    "Cannot run a drill with %s offline: a drill tests one failure at a time".formatted(lost));
+                    "Cannot run a drill with %s offline: a drill tests one failure at a time"
+                            .formatted(lost));
         }
         return seen.view()
                 .votes()
@@ -271,7 +274,8 @@ public record Drill(
 
     private String result() {
         if (!isMissed) {
-            return "No node detected the isolation of %s, so failover was not tested".formatted(server);
+            return "No node detected the isolation of %s, so failover was not tested"
+                    .formatted(server);
         }
         var others =
                 trials.stream()

@@ -166,7 +166,8 @@ final class NodeConcerns {
                             "Replace the component. VMs migrate away automatically where possible.";
                     case UPLINK -> "Check the cable, the NIC and the switch.";
                     case TEMPERATURE -> "Check the fans and the room temperature.";
-                    case PRESSURE -> "Migrate VMs to another server with belay vm move, or add capacity.";
+                    case PRESSURE ->
+                            "Migrate VMs to another server with belay vm move, or add capacity.";
                 });
     }
 
@@ -193,8 +194,7 @@ final class NodeConcerns {
                                 Kind.CLOCK,
                                 name.value(),
                                 Urgency.SOON,
-                                "Clock skew between %s and this node"
-                                        .formatted(name),
+                                "Clock skew between %s and this node".formatted(name),
                                 "The remote clock is %d s %s."
                                         .formatted(
                                                 Math.round(ahead.abs().toMillis() / 1000.0),

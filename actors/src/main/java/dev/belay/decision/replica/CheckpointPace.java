@@ -34,7 +34,10 @@ public final class CheckpointPace {
         public Bounds {
             if (shortest.compareTo(longest) > 0 || !shortest.isPositive()) {
                 throw new IllegalArgumentException(
-                        "Bounds must satisfy 0 < shortest <= longest, but are " + shortest + ", " + longest);
+                        "Bounds must satisfy 0 < shortest <= longest, but are "
+                                + shortest
+                                + ", "
+                                + longest);
             }
         }
 

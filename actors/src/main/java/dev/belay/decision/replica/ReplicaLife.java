@@ -197,10 +197,7 @@ public final class ReplicaLife {
             var next = state.refusing(right.epoch());
             var failed =
                     new VmInput.ReplicaStartFailed(
-                            right,
-                            "the server has no valid lease for its incarnation",
-                            true,
-                            true);
+                            right, "the server has no valid lease for its incarnation", true, true);
             return next.standing() instanceof Nothing || next.standing() instanceof Ended
                     ? Turn.of(
                             next.standing(new Ended(right, failed)),
@@ -406,9 +403,7 @@ public final class ReplicaLife {
                             state,
                             new Tell(
                                     new ReplicaGone(
-                                            right,
-                                            Cause.DIED,
-                                            "process not found on the server")));
+                                            right, Cause.DIED, "process not found on the server")));
         };
     }
 

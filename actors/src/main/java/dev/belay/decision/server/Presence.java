@@ -296,21 +296,25 @@ public record Presence(
 
     private String nodeInWords(ServerName server) {
         return switch (node.result()) {
-            case ANSWERED -> "node process on " + server + " responds but has not joined the cluster";
+            case ANSWERED ->
+                    "node process on " + server + " responds but has not joined the cluster";
             case REFUSED ->
-                    "connection to %s refused: the node process is not running"
-                            .formatted(server);
+                    "connection to %s refused: the node process is not running".formatted(server);
             case SILENT -> "no response from the node process on " + server;
         };
     }
 
     private String replicasInWords(ServerName server) {
         return switch (replicas.result()) {
-            case ANSWERED -> "VMs on " + server + " may still be running: their watchdogs accept connections";
+            case ANSWERED ->
+                    "VMs on "
+                            + server
+                            + " may still be running: their watchdogs accept connections";
             case REFUSED ->
                     "connection to the VM watchdogs on %s also refused: no Belay processes are left"
                             .formatted(server);
-            case SILENT -> "no response from the VM watchdogs on " + server + ": VMs may still be running";
+            case SILENT ->
+                    "no response from the VM watchdogs on " + server + ": VMs may still be running";
         };
     }
 }

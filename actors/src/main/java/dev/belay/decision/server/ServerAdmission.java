@@ -86,7 +86,9 @@ final class ServerAdmission {
                 rebooted
                         ? new Proof(Proof.Kind.REBOOTED, "the server rebooted", at)
                         : new Proof(
-                                Proof.Kind.CLEANED, "the server reported that it killed all its VMs", at);
+                                Proof.Kind.CLEANED,
+                                "the server reported that it killed all its VMs",
+                                at);
         var before = new ArrayList<ServerEvent>();
         if (!fenced) {
             before.add(new ServerFenced(at, old.name(), old.incarnation(), List.of()));

@@ -117,11 +117,14 @@ final class ServerCalm {
     static List<Evidence> word(Instant at, ServerState.Server server) {
         return List.of(
                 new Evidence(
-                        at, "operator", "an operator confirmed that " + server.name() + " is powered off"));
+                        at,
+                        "operator",
+                        "an operator confirmed that " + server.name() + " is powered off"));
     }
 
     static Proof proof(Instant at) {
-        return new Proof(Proof.Kind.PERSON, "an operator confirmed that the server is powered off", at);
+        return new Proof(
+                Proof.Kind.PERSON, "an operator confirmed that the server is powered off", at);
     }
 
     private static Decision<ServerEvent, ServerAction> ended(Instant at, String why) {

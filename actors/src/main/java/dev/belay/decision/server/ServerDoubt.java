@@ -66,7 +66,8 @@ final class ServerDoubt {
                                     mayBeFenced(look)
                                             ? fence(s, at, waited.detail(), look)
                                             : letBe(s, at, look))
-                            .orElseGet(() -> ended(s, at, "the server no longer appears to be down"));
+                            .orElseGet(
+                                    () -> ended(s, at, "the server no longer appears to be down"));
             case ServerInput.Leaves leaves -> ServerLife.leave(s.live(), at, leaves);
             case ServerInput.AgentAnswered _ -> new Ignored<>("not being fenced");
             case ServerInput.Reserve reserve ->

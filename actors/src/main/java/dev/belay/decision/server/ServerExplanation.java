@@ -14,10 +14,9 @@ public final class ServerExplanation {
                 .formatted(Losses.LIMIT, server);
     }
 
-    /** Why a server gets no new VMs while somebody works on it; goes on from "server alpha:". */
+    /** The stored reason for refusing a VM. Released nodes compare this text: do not reword it. */
     public static String maintained(ServerName server) {
-        return "it is in maintenance and gets no VMs until you say so: belay server activate "
-                + server;
+        return "server %s is in maintenance".formatted(server);
     }
 
     /** Which part of a server is sick, and why; goes on from "server alpha:". */

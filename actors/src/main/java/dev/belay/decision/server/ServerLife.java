@@ -76,8 +76,7 @@ public final class ServerLife {
             case ServerInput.LeaseWaited _ -> ignored("never admitted");
             case ServerInput.AgentAnswered _ -> ignored("never admitted");
             case ServerInput.Reserve reserve ->
-                    ServerReservations.refuse(
-                            reserve, name, "never admitted to the cluster");
+                    ServerReservations.refuse(reserve, name, "never admitted to the cluster");
             case ServerInput.Release _ -> ignored("never admitted");
             case ServerInput.AskStanding _ -> ignored("never admitted");
             case ServerInput.ComponentsTold _ -> ignored("never admitted");

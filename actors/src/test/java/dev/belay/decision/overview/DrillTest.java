@@ -79,9 +79,9 @@ class DrillTest {
         assertThat(open.stage()).isEqualTo(Stage.RETURNING);
 
         assertThat(open.look(BEFORE.seen(), true, false).stage()).isEqualTo(Stage.BACK);
-        assertThat(open.look(BEFORE.seen(), true, false).sentence())
-                .contains("went as predicted");
-        assertThat(open.look(AFTER.seen(), true, true).sentence()).contains("alpha has not rejoined");
+        assertThat(open.look(BEFORE.seen(), true, false).sentence()).contains("went as predicted");
+        assertThat(open.look(AFTER.seen(), true, true).sentence())
+                .contains("alpha has not rejoined");
         assertThat(open.look(AFTER.seen(), true, true).isAsForecast()).isFalse();
     }
 
@@ -95,7 +95,8 @@ class DrillTest {
         drill = drill.look(sights.seen(), true, true);
 
         assertThat(drill.isAsForecast()).isFalse();
-        assertThat(drill.sentence()).contains("not go as predicted for web.", "alpha has not rejoined");
+        assertThat(drill.sentence())
+                .contains("not go as predicted for web.", "alpha has not rejoined");
     }
 
     @Test

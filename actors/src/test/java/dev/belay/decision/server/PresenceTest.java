@@ -232,7 +232,8 @@ class PresenceTest {
             assertThat(seen.at(2101)).isEqualTo(Verdict.Lost.class);
             assertThat(seen.words())
                     .containsExactly(
-                            "no response from the node process on alpha", "no heartbeats from alpha");
+                            "no response from the node process on alpha",
+                            "no heartbeats from alpha");
         }
 
         @Test

@@ -52,8 +52,7 @@ final class EndpointSettings {
             mistakes.add(
                     config,
                     certificate.isPresent() ? CERTIFICATE : KEY,
-                    "%s must also be set"
-                            .formatted(certificate.isPresent() ? KEY : CERTIFICATE));
+                    "%s must also be set".formatted(certificate.isPresent() ? KEY : CERTIFICATE));
             return Optional.empty();
         }
         return certificate.flatMap(

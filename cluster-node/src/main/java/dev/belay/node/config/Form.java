@@ -70,8 +70,7 @@ interface Form {
         return text ->
                 all.contains(text)
                         ? Optional.empty()
-                        : Optional.of(
-                                "must be on or off, not %s".formatted(Mistakes.shown(text)));
+                        : Optional.of("must be on or off, not %s".formatted(Mistakes.shown(text)));
     }
 
     /** What QEMU takes in small letters only. */

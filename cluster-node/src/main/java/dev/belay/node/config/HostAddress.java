@@ -57,7 +57,9 @@ public final class HostAddress {
         return faultOfNode(text)
                 .or(() ->
                         isLoopback(text)
-                                ? Optional.of("%s is a loopback address, which other nodes cannot reach".formatted(text))
+                                ? Optional.of(
+                                        "%s is a loopback address, which other nodes cannot reach"
+                                                .formatted(text))
                                 : Optional.empty());
     }
 

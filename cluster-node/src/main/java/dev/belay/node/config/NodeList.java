@@ -131,7 +131,8 @@ final class NodeList {
         if (value.valueType() != ConfigValueType.OBJECT) {
             mistakes.add(
                     value.origin(),
-                    NODES + ": each node must have the form { name = …, address = …, role = server }");
+                    NODES
+                            + ": each node must have the form { name = …, address = …, role = server }");
             return Optional.empty();
         }
         var entry = value.atKey("node").getConfig("node");

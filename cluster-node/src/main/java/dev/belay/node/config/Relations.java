@@ -75,9 +75,7 @@ final class Relations {
         var data = Path.of(config.getString("belay.node.data-dir")).toAbsolutePath().normalize();
         if (!disks.isAbsolute()) {
             mistakes.add(
-                    config,
-                    key,
-                    "must be an absolute path, not " + Mistakes.shown(configured));
+                    config, key, "must be an absolute path, not " + Mistakes.shown(configured));
         } else if (data.startsWith(disks.normalize())) {
             mistakes.add(
                     config,

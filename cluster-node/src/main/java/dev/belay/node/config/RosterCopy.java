@@ -73,10 +73,7 @@ public record RosterCopy(
                             config.getLong("changes"),
                             config.getConfigList("nodes").stream().map(RosterCopy::seat).toList()));
         } catch (ConfigException | IllegalArgumentException e) {
-            throw new IOException(
-                    "Invalid node list in %s: %s"
-                            .formatted(file, e.getMessage()),
-                    e);
+            throw new IOException("Invalid node list in %s: %s".formatted(file, e.getMessage()), e);
         }
     }
 

@@ -114,8 +114,7 @@ final class Slips {
         end();
         boolean isList = token.is("]");
         if (open.isEmpty()) {
-            refused.add(
-                    token.line(), "unmatched %s".formatted(token.text()));
+            refused.add(token.line(), "unmatched %s".formatted(token.text()));
             return;
         }
         if (open.peek().isList() != isList) {
@@ -209,7 +208,8 @@ final class Slips {
             if (word.text().indexOf(NO_LETTER) >= 0) {
                 misread.add(
                         word.line(),
-                        "the value of '%s' is not valid UTF-8. Save the file as UTF-8".formatted(key));
+                        "the value of '%s' is not valid UTF-8. Save the file as UTF-8"
+                                .formatted(key));
             }
             var reserved = RESERVED.matcher(word.text());
             if (word.kind() == Kind.WORD && reserved.find()) {

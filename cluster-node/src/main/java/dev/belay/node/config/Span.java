@@ -60,8 +60,7 @@ record Span(long plainFrom, boolean wholeSeconds) implements Form {
             return isOfMillis(Double.parseDouble(number))
                     ? Optional.empty()
                     : Optional.of(
-                            "%s without a unit means milliseconds; use %1$ss"
-                                    .formatted(number));
+                            "%s without a unit means milliseconds; use %1$ss".formatted(number));
         }
         return isKnown(text)
                 ? Optional.empty()

@@ -15,8 +15,7 @@ record WholeNumber(long least, long most) implements Form {
             return number >= least && number <= most
                     ? Optional.empty()
                     : Optional.of(
-                            "must be between %d and %d, not %d"
-                                    .formatted(least, most, number));
+                            "must be between %d and %d, not %d".formatted(least, most, number));
         }
         var thousands = POINT.matcher(text.strip());
         return Optional.of(

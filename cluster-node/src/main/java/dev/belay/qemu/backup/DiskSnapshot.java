@@ -105,7 +105,8 @@ final class DiskSnapshot {
                 .mapToLong(node -> node.path("image").path("virtual-size").asLong())
                 .findFirst()
                 .orElseThrow(() ->
-                        new HypervisorException("The storage daemon has no disk " + k + ".", false));
+                        new HypervisorException(
+                                "The storage daemon has no disk " + k + ".", false));
     }
 
     /** Takes away all that is left of a snapshot, also of one by an earlier process of the node. */

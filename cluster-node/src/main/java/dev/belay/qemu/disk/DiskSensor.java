@@ -87,8 +87,7 @@ public final class DiskSensor implements Sensor {
     private Optional<String> notMounted() {
         return mounts.again()
                 .missing(disks)
-                .map(mount ->
-                        "%s is listed in /etc/fstab but is not mounted".formatted(mount));
+                .map(mount -> "%s is listed in /etc/fstab but is not mounted".formatted(mount));
     }
 
     private Component seen(Health health, String why) {

@@ -177,7 +177,10 @@ final class EarlierLegs {
         } catch (HypervisorException | IOException e) {
             // No reason to keep the new VM waiting: the overlays name what is below them by a path
             // that goes with them.
-            log.warn("Could not merge the overlays of former VM '{}'; keeping them next to its disks", vm, e);
+            log.warn(
+                    "Could not merge the overlays of former VM '{}'; keeping them next to its disks",
+                    vm,
+                    e);
             return "; the latest writes are in overlay files next to them, which could not be merged";
         }
     }

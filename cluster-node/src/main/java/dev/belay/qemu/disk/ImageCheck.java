@@ -120,7 +120,10 @@ public final class ImageCheck {
                                     "is in use: another program has it open for writing. Stop that program or use a copy of the file.")
                             : end.trouble(Path.of(file), info.told().path("format").asText(format));
             if (why.isPresent()) {
-                var below = file.equals(path) ? "" : " depends on backing file %s, which".formatted(word(file));
+                var below =
+                        file.equals(path)
+                                ? ""
+                                : " depends on backing file %s, which".formatted(word(file));
                 return Optional.of(what(disk, path) + below + " " + why.get());
             }
             var image = info.told();
@@ -135,8 +138,7 @@ public final class ImageCheck {
     /** Tells why a file that can be read is of no use in a CD drive; empty: it may be. */
     public Optional<String> unfitMedium(String drive, String path) {
         return troubleOfMedium(Path.of(path))
-                .map(why ->
-                        "The ISO for drive '%s' (%s) %s".formatted(drive, word(path), why));
+                .map(why -> "The ISO for drive '%s' (%s) %s".formatted(drive, word(path), why));
     }
 
     private Optional<String> troubleOfMedium(Path file) {

@@ -28,7 +28,8 @@ public sealed interface ImageContent {
     record Differencing() implements ImageContent {
         static final String REMEDY =
                 "Merge it with its parent first: in Hyper-V delete the checkpoint or use Merge-VHD; in XenServer export the whole disk.";
-        static final String WHY = "is a differencing VHD and does not contain its parent's data. " + REMEDY;
+        static final String WHY =
+                "is a differencing VHD and does not contain its parent's data. " + REMEDY;
     }
 
     /** Nothing that is known: a raw disk is made of anything. */

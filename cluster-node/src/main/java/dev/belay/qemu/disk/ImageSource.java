@@ -62,7 +62,8 @@ public final class ImageSource {
                 };
         var format = told.path("format").asText();
         if (content instanceof ImageContent.Foreign(var what, var remedy) && format.equals("raw")) {
-            throw refusal(file, "is %s. On this server, run: %s. Then add the new file.", what, remedy);
+            throw refusal(
+                    file, "is %s. On this server, run: %s. Then add the new file.", what, remedy);
         }
         long length = refuseOtherFiles(file, told);
         var trouble = end.trouble(file, format);
@@ -162,9 +163,7 @@ public final class ImageSource {
                     ImageContent.Differencing.REMEDY);
         }
         throw refusal(
-                file,
-                "is damaged or truncated: %s. Download or copy it again.",
-                said.complaint());
+                file, "is damaged or truncated: %s. Download or copy it again.", said.complaint());
     }
 
     /**

@@ -448,7 +448,8 @@ public final class LegFiles {
             paths.vmOf(folder)
                     .filter(name -> folder.equals(paths.folder(name)))
                     .ifPresentOrElse(
-                            vms::add, () -> log.debug("{} does not belong to a VM; ignoring it", folder));
+                            vms::add,
+                            () -> log.debug("{} does not belong to a VM; ignoring it", folder));
         }
         return vms;
     }

@@ -51,7 +51,8 @@ public final class LegRoom {
         var full = DiskSensor.full(folder);
         if (full.isPresent()) {
             return new None(
-                    "Disk '%s' cannot be stored in %s: %s".formatted(disk.name(), folder, full.get()));
+                    "Disk '%s' cannot be stored in %s: %s"
+                            .formatted(disk.name(), folder, full.get()));
         }
         var tooLarge = tooLarge(folder, disk, size);
         if (tooLarge.isPresent()) {

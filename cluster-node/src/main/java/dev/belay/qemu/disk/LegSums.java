@@ -206,8 +206,7 @@ public final class LegSums {
     public List<Range> differing(LegSums other, int most) {
         if (other.size != size) {
             throw new IllegalArgumentException(
-                    "Disk sizes differ: %d and %d bytes"
-                            .formatted(size, other.size));
+                    "Disk sizes differ: %d and %d bytes".formatted(size, other.size));
         }
         var found = new ArrayList<Range>();
         long chunk = chunk(size);

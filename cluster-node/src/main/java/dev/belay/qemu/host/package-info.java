@@ -1,4 +1,7 @@
-/** Host-level utilities: settings, external commands, files and waiting. Independent of any running QEMU. */
+/**
+ * Host-level utilities: settings, external commands, files and waiting. Independent of any running
+ * QEMU.
+ */
 @NullMarked
 package dev.belay.qemu.host;
 

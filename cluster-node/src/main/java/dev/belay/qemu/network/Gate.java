@@ -148,7 +148,9 @@ public final class Gate {
         try {
             taps.forEach(
                     tap -> deadlines.computeIfPresent(tap, (_, old) -> deadline.applyAsLong(old)));
-            open.remove(taps).ifPresent(problem -> log.debug("Could not close the packet filter: {}", problem));
+            open.remove(taps)
+                    .ifPresent(
+                            problem -> log.debug("Could not close the packet filter: {}", problem));
         } finally {
             changing.unlock();
         }
@@ -192,7 +194,10 @@ public final class Gate {
             var closing = ClosingAtExit.of(table, taps);
             taps.forEach(tap -> closings.put(tap, closing));
         } catch (IOException e) {
-            log.warn("Packet filter for {} will stay open until the lease expires if this process exits", taps, e);
+            log.warn(
+                    "Packet filter for {} will stay open until the lease expires if this process exits",
+                    taps,
+                    e);
         }
     }
 
@@ -258,8 +263,7 @@ public final class Gate {
         }
         permit(taps, deadline);
         if (!renew()) {
-            throw new HypervisorException(
-                    "Timed out opening the VM's packet filter.", true);
+            throw new HypervisorException("Timed out opening the VM's packet filter.", true);
         }
     }
 
@@ -302,7 +306,8 @@ public final class Gate {
                 }
                 problem.ifPresent(this::rebuild);
             }
-            log.warn("Packet filter renewal took too long; VM output is blocked until the next lease renewal");
+            log.warn(
+                    "Packet filter renewal took too long; VM output is blocked until the next lease renewal");
             open.remove(deadlines.keySet());
             return false;
         } finally {

@@ -50,7 +50,10 @@ public final class GuestCards {
         try {
             if (!Taps.isJoined(tap, bridge)) {
                 Taps.join(tap, bridge);
-                log.warn("{} was detached from or misconfigured for bridge {} and has been reattached", tap, bridge);
+                log.warn(
+                        "{} was detached from or misconfigured for bridge {} and has been reattached",
+                        tap,
+                        bridge);
             }
             return Optional.empty();
         } catch (IOException | HypervisorException e) {

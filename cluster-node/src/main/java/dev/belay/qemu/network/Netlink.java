@@ -75,8 +75,7 @@ final class Netlink implements AutoCloseable {
                 var type = answer.getShort(start + 4);
                 var number = answer.getInt(start + 8);
                 if (length < HEADER) {
-                    throw new IOException(
-                            "invalid netlink message length: " + length + " bytes");
+                    throw new IOException("invalid netlink message length: " + length + " bytes");
                 }
                 // What is older answers a change that was given up.
                 if (type == ERROR && number - first >= 0 && number - last <= 0) {

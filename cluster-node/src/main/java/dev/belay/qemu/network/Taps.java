@@ -95,7 +95,9 @@ public final class Taps {
                 throw new IOException("the kernel rejected the change, error " + error);
             }
         } catch (IOException e) {
-            throw failed("Tap device " + tap + " could not be attached to bridge " + bridge, e.getMessage());
+            throw failed(
+                    "Tap device " + tap + " could not be attached to bridge " + bridge,
+                    e.getMessage());
         }
     }
 

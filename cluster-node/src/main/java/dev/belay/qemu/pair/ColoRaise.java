@@ -94,8 +94,7 @@ public final class ColoRaise {
                         });
         if (!connected) {
             throw new HypervisorException(
-                    "the NIC filters cannot connect to the other server: "
-                            + cards.unconnected(),
+                    "the NIC filters cannot connect to the other server: " + cards.unconnected(),
                     true);
         }
     }

@@ -54,9 +54,7 @@ public final class ColoSecondary {
         var digits = address.substring(address.lastIndexOf(':') + 1);
         if (!digits.matches("\\d{1,5}")) {
             throw new HypervisorException(
-                    "Cannot parse the NIC filter's port from QEMU's reply '"
-                            + chardev
-                            + "'.",
+                    "Cannot parse the NIC filter's port from QEMU's reply '" + chardev + "'.",
                     true);
         }
         return Integer.parseInt(digits);

@@ -87,9 +87,7 @@ final class DiskComparison {
         } catch (IOException | RuntimeException e) {
             checkAborted.run();
             log.warn(
-                    "{}: disk comparison failed; falling back to a full sync",
-                    manifest.right(),
-                    e);
+                    "{}: disk comparison failed; falling back to a full sync", manifest.right(), e);
             return false;
         }
     }
@@ -241,7 +239,8 @@ final class DiskComparison {
             // QEMU tells its own log alone what becomes of such a write.
             if (qmp.noted(scratch, bitmap) < bytes) {
                 throw new HypervisorException(
-                        "QEMU marked only %d of %d bytes as dirty".formatted(qmp.noted(scratch, bitmap), bytes),
+                        "QEMU marked only %d of %d bytes as dirty"
+                                .formatted(qmp.noted(scratch, bitmap), bytes),
                         true);
             }
             qmp.mergeBitmap(scratch, leg(k), bitmap);

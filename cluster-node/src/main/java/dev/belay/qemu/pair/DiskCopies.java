@@ -262,7 +262,8 @@ final class DiskCopies {
         }
         for (var k : refilled) {
             if (!new KeptBlocks(qmp, PairCommand.kept(k, secondary)).areWhole()) {
-                throw brokeOff(k, "the other server failed to store a block that had to be preserved");
+                throw brokeOff(
+                        k, "the other server failed to store a block that had to be preserved");
             }
             qmp.run("job-finalize", refill(k));
         }

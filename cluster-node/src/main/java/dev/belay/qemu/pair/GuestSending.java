@@ -77,7 +77,11 @@ public final class GuestSending {
     static void resume(PairHalf half) {
         if (isSent(half.qmp())) {
             throw new HypervisorException(
-                    half.replica().right() + " has already been migrated to " + half.state().partner() + ".", true);
+                    half.replica().right()
+                            + " has already been migrated to "
+                            + half.state().partner()
+                            + ".",
+                    true);
         }
         if (!half.qmp().status().equals("running")) {
             half.qmp().tried("cont", QmpClient.arguments(), PairQmp.LIMIT);

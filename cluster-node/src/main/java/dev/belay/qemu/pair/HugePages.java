@@ -124,7 +124,8 @@ final class HugePages {
                     }
                     left = failed;
                 }
-                log.debug("All but {} memory ranges of process {} use huge pages", left.size(), pid);
+                log.debug(
+                        "All but {} memory ranges of process {} use huge pages", left.size(), pid);
             } finally {
                 var _ = (int) CLOSE.invokeExact((int) process);
             }

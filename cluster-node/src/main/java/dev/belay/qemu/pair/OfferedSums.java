@@ -56,7 +56,10 @@ public final class OfferedSums {
                 show(server, k, replica.files().sums(k));
             }
         } catch (IOException | RuntimeException e) {
-            log.warn("{} cannot provide disk checksums and will get a full sync", replica.right(), e);
+            log.warn(
+                    "{} cannot provide disk checksums and will get a full sync",
+                    replica.right(),
+                    e);
             close(offered);
             return;
         }

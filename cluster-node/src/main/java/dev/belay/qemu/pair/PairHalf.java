@@ -224,9 +224,7 @@ public final class PairHalf {
     public void checkAsked() {
         if (System.nanoTime() - askedAt > ASKED_WITHIN.toNanos()) {
             throw new HypervisorException(
-                    "no contact with the VM's coordinator for "
-                            + ASKED_WITHIN.toSeconds()
-                            + " s",
+                    "no contact with the VM's coordinator for " + ASKED_WITHIN.toSeconds() + " s",
                     false);
         }
     }
@@ -272,8 +270,7 @@ public final class PairHalf {
         } else if (isBorrowing()) {
             GuestSending.resume(this);
         } else {
-            throw new HypervisorException(
-                    replica.right() + " has no mirror to switch to.", false);
+            throw new HypervisorException(replica.right() + " has no mirror to switch to.", false);
         }
     }
 
@@ -321,7 +318,8 @@ public final class PairHalf {
         if (diskStandsStill && !was && !loss.isLeaving() && replica.isRunning()) {
             tell.accept(
                     new ReplicaEvent.Hung(
-                            replica.right(), "its server's disk has not responded for several seconds"));
+                            replica.right(),
+                            "its server's disk has not responded for several seconds"));
         }
     }
 

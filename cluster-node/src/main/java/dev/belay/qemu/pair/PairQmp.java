@@ -60,7 +60,9 @@ public final class PairQmp {
         var now = client.get();
         if (now == null) {
             throw QmpException.of(
-                    QmpException.Kind.NOT_SENT, "connect", "QEMU for " + right + " is not responding");
+                    QmpException.Kind.NOT_SENT,
+                    "connect",
+                    "QEMU for " + right + " is not responding");
         }
         return now;
     }

@@ -140,7 +140,10 @@ public final class PartnerLoss {
         try {
             Files.write(missed(), new byte[0]);
         } catch (IOException e) {
-            log.warn("{}: could not record that its output is blocked, so a node restart will lose this state", half.replica().right(), e);
+            log.warn(
+                    "{}: could not record that its output is blocked, so a node restart will lose this state",
+                    half.replica().right(),
+                    e);
         }
     }
 

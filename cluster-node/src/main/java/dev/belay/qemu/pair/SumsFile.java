@@ -98,7 +98,8 @@ final class SumsFile implements AutoCloseable {
     record Answer(long question, long diskSize, long chunk, long done, long total) {
         static Answer in(byte[] file) throws IOException {
             if (file.length < SUMS) {
-                throw new IOException("only " + file.length + " bytes of checksum data were received");
+                throw new IOException(
+                        "only " + file.length + " bytes of checksum data were received");
             }
             var head = ByteBuffer.wrap(file, BLOCK, BLOCK);
             return new Answer(
@@ -114,7 +115,8 @@ final class SumsFile implements AutoCloseable {
                     || answer.chunk != LegSums.chunk(diskSize)
                     || file.length < SUMS + length) {
                 throw new IOException(
-                        "expected checksums for a disk of %d bytes, but got %s".formatted(diskSize, answer));
+                        "expected checksums for a disk of %d bytes, but got %s"
+                                .formatted(diskSize, answer));
             }
             var sums = new byte[length];
             ByteBuffer.wrap(file).get(SUMS, sums);

@@ -104,7 +104,10 @@ public final class Takeover {
         } finally {
             work.unlock();
         }
-        log.info("{} has prepared its takeover and is waiting to be selected: {}", replica.right(), laps.all());
+        log.info(
+                "{} has prepared its takeover and is waiting to be selected: {}",
+                replica.right(),
+                laps.all());
     }
 
     /**

@@ -42,10 +42,7 @@ public final class QmpLines {
                 }
             }
             if (line.size() > longest) {
-                throw new IOException(
-                        "protocol error: line exceeds "
-                                + longest
-                                + " bytes");
+                throw new IOException("protocol error: line exceeds " + longest + " bytes");
             }
             buffer.clear();
             var count = channel.read(buffer);

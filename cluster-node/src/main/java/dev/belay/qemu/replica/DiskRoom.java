@@ -85,7 +85,9 @@ final class DiskRoom {
             waits.accept(what);
         }
         awaited = Optional.empty();
-        log.info("Guest is no longer waiting for space on disk '{}': space was freed or the VM has stopped", name);
+        log.info(
+                "Guest is no longer waiting for space on disk '{}': space was freed or the VM has stopped",
+                name);
     }
 
     private boolean goesOn() {

@@ -90,7 +90,8 @@ final class GuestAgent implements AutoCloseable {
         var reply = next();
         if (!reply.has("return")) {
             throw new IOException(
-                    "the request to set the clock was refused: " + reply.path("error").path("desc").asText());
+                    "the request to set the clock was refused: "
+                            + reply.path("error").path("desc").asText());
         }
     }
 

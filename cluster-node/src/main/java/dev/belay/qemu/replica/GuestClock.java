@@ -119,9 +119,7 @@ final class GuestClock {
                 }
                 // Whoever froze it has died, or the guest has moved here meanwhile.
                 agent.thaw();
-                log.warn(
-                        "{}: thawed file systems that had been left frozen",
-                        replica.right());
+                log.warn("{}: thawed file systems that had been left frozen", replica.right());
             }
             // A guest that is ahead knows the time from somewhere else.
             if (agent.time().isBefore(Instant.now())) {

@@ -98,8 +98,7 @@ final class GuestTrouble {
         return lines.subList(Math.max(0, lines.size() - 1), lines.size()).stream()
                 .filter(line -> line.contains(PANIC))
                 .findFirst()
-                .map(line ->
-                        "the guest halted with a kernel panic; last console output: " + line);
+                .map(line -> "the guest halted with a kernel panic; last console output: " + line);
     }
 
     /** Of a kernel that panicked why, and not when it restarts. */

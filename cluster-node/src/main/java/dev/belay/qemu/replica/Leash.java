@@ -27,12 +27,18 @@ import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Client for one leash: the small watchdog process that is the parent of QEMU or a storage daemon and pauses or kills it at its deadline, even if this JVM hangs or dies (safety.md 9). */
+/**
+ * Client for one leash: the small watchdog process that is the parent of QEMU or a storage daemon
+ * and pauses or kills it at its deadline, even if this JVM hangs or dies (safety.md 9).
+ */
 public final class Leash {
     private static final Logger log = LoggerFactory.getLogger(Leash.class);
     private static final Duration REPLY_LIMIT = Duration.ofSeconds(2);
 
-    /** A leash pauses its child three kill budgets before the deadline. This value assumes the default budget; with any other, {@link #isPaused} is slightly early or late. */
+    /**
+     * A leash pauses its child three kill budgets before the deadline. This value assumes the
+     * default budget; with any other, {@link #isPaused} is slightly early or late.
+     */
     private static final long PAUSES_BEFORE = 750_000_000L;
 
     /** Part of the error a leash prints if its deadline passed before it could start the child. */
@@ -41,7 +47,11 @@ public final class Leash {
     private static final String OK = "ok";
     private static final String IS_PAUSED = "refused: paused";
 
-    /** Uses platform threads: virtual threads share a few carriers with VM starts, which pin one while spawning a process, and a lease grant must not wait for that. The pool normally has one thread and grows with each hung leash. */
+    /**
+     * Uses platform threads: virtual threads share a few carriers with VM starts, which pin one
+     * while spawning a process, and a lease grant must not wait for that. The pool normally has one
+     * thread and grows with each hung leash.
+     */
     private static final ExecutorService TELLERS =
             Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("leash-", 0).factory());
 
@@ -61,7 +71,8 @@ public final class Leash {
     }
 
     /**
-     * Returns whether the child is believed to be paused, because the leash reported it or the latest deadline has passed.
+     * Returns whether the child is believed to be paused, because the leash reported it or the
+     * latest deadline has passed.
      *
      * @param now the current CLOCK_BOOTTIME
      */
@@ -95,7 +106,10 @@ public final class Leash {
         });
     }
 
-    /** Sets TCP_NODELAY on the child's connections, so that small messages do not wait for earlier ones to be acknowledged. Does not block. */
+    /**
+     * Sets TCP_NODELAY on the child's connections, so that small messages do not wait for earlier
+     * ones to be acknowledged. Does not block.
+     */
     void hurry() {
         TELLERS.execute(() -> {
             try {
@@ -112,14 +126,18 @@ public final class Leash {
         });
     }
 
-    /** Resumes a paused child until the deadline, which must come from a lease granted by the quorum. Does not block. Call it on every grant while {@link #isPaused} is true. */
+    /**
+     * Resumes a paused child until the deadline, which must come from a lease granted by the
+     * quorum. Does not block. Call it on every grant while {@link #isPaused} is true.
+     */
     void wake(long deadline) {
         toWake.accumulateAndGet(deadline, Math::max);
         extend(deadline);
     }
 
     /**
-     * Starts the program under a leash that is armed from the outset. Usually blocks briefly. If a busy machine makes the launch outlast the lease, it is retried with the latest deadline.
+     * Starts the program under a leash that is armed from the outset. Usually blocks briefly. If a
+     * busy machine makes the launch outlast the lease, it is retried with the latest deadline.
      *
      * @param lease supplies the latest deadline, and throws if the lease has expired
      */
@@ -151,7 +169,9 @@ public final class Leash {
         command.addAll(program);
         var result = Tool.run(settings.patience(), command);
         if (!result.ok() && result.complaint().contains(TOO_LATE)) {
-            log.warn("Retrying the launch of {}: the lease deadline passed before its watchdog started", program.getFirst());
+            log.warn(
+                    "Retrying the launch of {}: the lease deadline passed before its watchdog started",
+                    program.getFirst());
             return start(settings, files, role, lease, program);
         }
         if (!result.ok()) {
@@ -185,7 +205,10 @@ public final class Leash {
         }
     }
 
-    /** Extends the deadline; never shortens it. Does not block. A hung leash delays no other, and receives the latest deadline once it responds again. */
+    /**
+     * Extends the deadline; never shortens it. Does not block. A hung leash delays no other, and
+     * receives the latest deadline once it responds again.
+     */
     void extend(long deadline) {
         wanted.accumulateAndGet(deadline, Math::max);
         if (telling.compareAndSet(false, true)) {

@@ -44,7 +44,8 @@ final class QuietGuest implements GuestLine {
     static QuietGuest of(Replica replica, Duration beginsWithin, Duration longest)
             throws IOException {
         if (!replica.becomesQuiet()) {
-            throw new HypervisorException("another backup is already freezing the file systems", false);
+            throw new HypervisorException(
+                    "another backup is already freezing the file systems", false);
         }
         var guest = new QuietGuest(replica);
         // First: however this goes on, somebody thaws them.
@@ -56,8 +57,7 @@ final class QuietGuest implements GuestLine {
             return guest;
         } catch (IOException e) {
             guest.close();
-            throw new HypervisorException(
-                    "the guest agent failed: " + e.getMessage(), false);
+            throw new HypervisorException("the guest agent failed: " + e.getMessage(), false);
         } catch (RuntimeException e) {
             guest.close();
             throw e;
@@ -82,7 +82,8 @@ final class QuietGuest implements GuestLine {
     private void thawAfter(Duration longest) {
         try {
             if (!unneeded.await(longest.toMillis(), TimeUnit.MILLISECONDS)) {
-                log.warn("{}: file systems were frozen for too long; thawing them", replica.right());
+                log.warn(
+                        "{}: file systems were frozen for too long; thawing them", replica.right());
                 unneeded.countDown();
             }
             tried.await();

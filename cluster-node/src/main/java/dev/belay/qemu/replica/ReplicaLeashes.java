@@ -148,7 +148,8 @@ public final class ReplicaLeashes {
 
     private void goesOn() {
         if (standsSince != 0) {
-            log.info("{} resumed after being paused while its server had no lease", replica.right());
+            log.info(
+                    "{} resumed after being paused while its server had no lease", replica.right());
             standsSince = 0;
         }
     }

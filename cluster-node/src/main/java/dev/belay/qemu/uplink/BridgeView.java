@@ -106,7 +106,9 @@ public record BridgeView(
                         ? unclear(bridge)
                         : !port.get().carrier()
                                 ? port.get().name() + " has no carrier"
-                                : silent ? "the gateway is not responding on " + port.get().name() : "";
+                                : silent
+                                        ? "the gateway is not responding on " + port.get().name()
+                                        : "";
         return new Uplink(
                 name, health, why, used, Boolean.TRUE.equals(gateways.get(name)), obstacle(bridge));
     }
@@ -139,12 +141,12 @@ public record BridgeView(
             return Optional.of("belay.detour.allowed is off");
         }
         if (!PLAIN.matcher(name).matches()) {
-            return Optional.of("the bridge name %s contains unsupported characters".formatted(name));
+            return Optional.of(
+                    "the bridge name %s contains unsupported characters".formatted(name));
         }
         if (bridge.spanningTree()) {
             return Optional.of(
-                    "%s has STP enabled, which delays forwarding on new ports"
-                            .formatted(name));
+                    "%s has STP enabled, which delays forwarding on new ports".formatted(name));
         }
         if (bridge.vlanAware()) {
             return Optional.of("%s has VLAN filtering enabled".formatted(name));

@@ -169,9 +169,7 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
                         return work.run(now(), kernel);
                     } catch (IOException e) {
                         throw new HypervisorException(
-                                "Could not reroute VM traffic: "
-                                        + e.getMessage(),
-                                true);
+                                "Could not reroute VM traffic: " + e.getMessage(), true);
                     }
                 },
                 turns);

@@ -165,8 +165,7 @@ class ConfigFileTest {
 
     static Stream<Arguments> textsThatHoconRefuses() {
         return Stream.of(
-                Arguments.of(
-                        "{ name = alpha address = 10.0.0.11 }", "line 1", "missing comma"),
+                Arguments.of("{ name = alpha address = 10.0.0.11 }", "line 1", "missing comma"),
                 Arguments.of("belay {\n node.name = alpha\n", "line 1", "unclosed {"),
                 Arguments.of(
                         "belay {\n cluster.nodes = [\n { name = a\n { name = b }\n ]\n}",
@@ -174,8 +173,7 @@ class ConfigFileTest {
                         "unclosed {"),
                 Arguments.of("belay {\n}\n}\n", "line 3", "unmatched }"),
                 Arguments.of("belay {\n node.name = \"alpha\n}", "line 2", "double quote"),
-                Arguments.of(
-                        "belay {\n http.port 7350\n}", "line 2", "missing equals sign"),
+                Arguments.of("belay {\n http.port 7350\n}", "line 2", "missing equals sign"),
                 Arguments.of(
                         "belay {\n node.data-dir = //srv\n http.port = 7350\n}",
                         "line 2",
@@ -187,7 +185,9 @@ class ConfigFileTest {
                 Arguments.of("belay:\n  node:\n    name: alpha\n", "line 1", "put them in braces"),
                 Arguments.of("[belay]\nnode.name = alpha\n", "line 1", "inside belay {"),
                 Arguments.of(
-                        "belay {\n server.memory-mib = 16,384\n}", "line 2", "cannot contain commas"),
+                        "belay {\n server.memory-mib = 16,384\n}",
+                        "line 2",
+                        "cannot contain commas"),
                 Arguments.of(
                         "belay {\n x { api = http://10.0.0.11:7350 }\n}",
                         "line 2",
@@ -208,7 +208,8 @@ class ConfigFileTest {
         assertThat(mistakes("http.address = 0.0.0.0\n" + good))
                 .singleElement()
                 .asString()
-                .startsWith("line 1: 'http'").contains("outside belay { }");
+                .startsWith("line 1: 'http'")
+                .contains("outside belay { }");
         assertThat(mistakes(good + "nodes = 3\n")).singleElement().asString().contains("'nodes'");
         assertThat(mistakes(good.replace("belay", "Belay")))
                 .anySatisfy(told -> assertThat(told).contains("mean belay?"));

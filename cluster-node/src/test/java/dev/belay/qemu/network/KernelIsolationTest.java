@@ -49,6 +49,7 @@ class KernelIsolationTest {
         var isolation = new KernelIsolation(() -> List.of("127.0.0.1"));
 
         assertThat(isolation.obstacle().toCompletableFuture().join())
-                .hasValueSatisfying(why -> assertThat(why).contains("127.0.0.1", "shares the address"));
+                .hasValueSatisfying(
+                        why -> assertThat(why).contains("127.0.0.1", "shares the address"));
     }
 }

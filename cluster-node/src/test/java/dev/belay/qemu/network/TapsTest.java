@@ -110,7 +110,8 @@ class TapsTest {
         assertThat(device("master").toRealPath()).endsWithRaw(Path.of(ONE));
 
         Taps.delete(List.of(ONE));
-        assertThat(GuestCards.mend(List.of(TAP), cards).orElseThrow()).contains(ONE + " no longer exists");
+        assertThat(GuestCards.mend(List.of(TAP), cards).orElseThrow())
+                .contains(ONE + " no longer exists");
     }
 
     /** Or the smallest of its ports would hold a bridge down. */

@@ -302,7 +302,8 @@ class ReplicaTextTest {
         try (var hypervisor = new QemuHypervisor(nowhere)) {
             assertThat(hypervisor.ports().look().problems())
                     .anyMatch(problem -> problem.contains("/nowhere/qemu. Install QEMU 11.1"))
-                    .anyMatch(problem -> problem.startsWith("The watchdog (belay-leash) is missing"));
+                    .anyMatch(
+                            problem -> problem.startsWith("The watchdog (belay-leash) is missing"));
         }
     }
 }

@@ -106,7 +106,9 @@ final class GrowingRecords<R extends Record> extends Serializer<R> {
                                     components.length,
                                     type.getSimpleName(),
                                     written,
-                                    written > first ? " (written by a newer version of Belay)" : ""));
+                                    written > first
+                                            ? " (written by a newer version of Belay)"
+                                            : ""));
         }
         var values = usual.clone();
         for (int k = 0; k < written; k++) {

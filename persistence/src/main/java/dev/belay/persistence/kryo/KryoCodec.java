@@ -182,8 +182,7 @@ public final class KryoCodec {
         }
         pool.free(kryo);
         if (object == null || in.position() != bytes.length) {
-            throw unreadable(
-                    manifest, (bytes.length - in.position()) + " trailing bytes", null);
+            throw unreadable(manifest, (bytes.length - in.position()) + " trailing bytes", null);
         }
         return object;
     }

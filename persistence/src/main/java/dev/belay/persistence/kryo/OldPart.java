@@ -40,7 +40,8 @@ public record OldPart<N>(Class<N> present, Reader<N> reader, Writer<N> writer) {
                 present,
                 (kryo, in) -> toPresent.apply(serializer.read(kryo, in, old)),
                 (_, _, _) -> {
-                    throw new KryoException("Cannot write the read-only legacy type " + old.getSimpleName());
+                    throw new KryoException(
+                            "Cannot write the read-only legacy type " + old.getSimpleName());
                 });
     }
 

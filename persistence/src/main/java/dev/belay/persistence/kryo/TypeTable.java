@@ -73,8 +73,7 @@ final class TypeTable implements KryoTypes.Registry {
     public void part(int id, Class<?> type) {
         if (id < FIRST_ID) {
             throw new IllegalArgumentException(
-                    "IDs start at %d, but %s has ID %d"
-                            .formatted(FIRST_ID, type.getName(), id));
+                    "IDs start at %d, but %s has ID %d".formatted(FIRST_ID, type.getName(), id));
         }
         requireRecordOrEnum(type);
         if (classes.containsValue(type)) {
@@ -99,7 +98,8 @@ final class TypeTable implements KryoTypes.Registry {
         for (var one : news) {
             if (!classes.containsValue(
                     one instanceof Enum<?> constant ? constant.getDeclaringClass() : one)) {
-                throw new IllegalArgumentException(one + " is passed to since() but is not registered");
+                throw new IllegalArgumentException(
+                        one + " is passed to since() but is not registered");
             }
             understanding.since(version, one);
         }
@@ -107,8 +107,7 @@ final class TypeTable implements KryoTypes.Registry {
 
     private static void requireRecordOrEnum(Class<?> type) {
         if (!type.isRecord() && !type.isEnum()) {
-            throw new IllegalArgumentException(
-                    "Not a record or an enum: " + type.getName());
+            throw new IllegalArgumentException("Not a record or an enum: " + type.getName());
         }
     }
 

@@ -49,14 +49,14 @@ final class EventTable {
         if (append.events().isEmpty() || id.indexOf('\0') >= 0 || id.length() > LONGEST_ID) {
             return Optional.of(
                     new Reply.Malformed(
-                            "An append requires at least one event and a NUL-free ID of at most "
+                            "Expected events, and an id without NUL of up to "
                                     + LONGEST_ID
                                     + " characters"));
         }
         long last = 0;
         for (var event : append.events()) {
             if (event.sequenceNr() <= last) {
-                return Optional.of(new Reply.Malformed("Sequence numbers must be positive and increasing"));
+                return Optional.of(new Reply.Malformed("Expected rising sequence numbers from 1"));
             }
             last = event.sequenceNr();
         }

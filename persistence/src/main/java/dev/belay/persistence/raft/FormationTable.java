@@ -68,16 +68,16 @@ final class FormationTable {
     Reply found(String node, UUID run, boolean all) {
         var known = process(node);
         if (known.isEmpty() || !known.get().run().equals(run)) {
-            return new Reply.FoundRefused("this is not the latest process of node " + node);
+            return new Reply.FoundRefused("this process is not the newest of " + node);
         }
         var process = known.get();
         return switch (process.phase()) {
-            case JOINED -> new Reply.FoundRefused(node + " has already joined");
+            case JOINED -> new Reply.FoundRefused(node + " joined already");
             // The same founder asks again because the answer got lost.
             case FOUNDED ->
                     process.generation() == generation()
                             ? new Reply.FoundGranted(generation())
-                            : new Reply.FoundRefused("a newer cluster generation has formed in the meantime");
+                            : new Reply.FoundRefused("a newer cluster was founded since");
             case BOOTED -> foundBooted(node, process, all);
         };
     }
@@ -88,7 +88,7 @@ final class FormationTable {
         int needed = all ? now.size() : now.size() / 2 + 1;
         if (fresh < needed) {
             return new Reply.FoundRefused(
-                    "only %d of %d voters have started since cluster generation %d formed (%d required)"
+                    "%d of %d voters booted since cluster generation %d was founded, %d are needed"
                             .formatted(fresh, now.size(), generation(), needed));
         }
         long next = generation() + 1;

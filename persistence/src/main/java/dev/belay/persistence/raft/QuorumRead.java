@@ -72,7 +72,8 @@ final class QuorumRead {
     }
 
     private void timeOut() {
-        var why = new TimeoutException("No leader confirmed by a quorum responded within " + timeout);
+        var why =
+                new TimeoutException("No leader confirmed by a quorum responded within " + timeout);
         synchronized (this) {
             if (lastFailure != null) {
                 why.initCause(lastFailure);

@@ -308,7 +308,8 @@ final class RaftCaller implements AutoCloseable {
                     if (answer instanceof VoterAnswer.Copy(var content)) {
                         return content;
                     }
-                    throw new IllegalStateException("Unexpected response to a local read: " + answer);
+                    throw new IllegalStateException(
+                            "Unexpected response to a local read: " + answer);
                 });
     }
 
@@ -319,7 +320,8 @@ final class RaftCaller implements AutoCloseable {
                     if (answer instanceof VoterAnswer.Testimony testimony) {
                         return testimony;
                     }
-                    throw new IllegalStateException("Unexpected response to a participation query: " + answer);
+                    throw new IllegalStateException(
+                            "Unexpected response to a participation query: " + answer);
                 });
     }
 
@@ -341,7 +343,8 @@ final class RaftCaller implements AutoCloseable {
                     throw new CompletionException(
                             failure != null
                                     ? failure
-                                    : new IllegalStateException("Unexpected response to a rollback check: " + answer));
+                                    : new IllegalStateException(
+                                            "Unexpected response to a rollback check: " + answer));
                 });
     }
 

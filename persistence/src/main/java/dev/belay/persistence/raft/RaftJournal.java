@@ -190,8 +190,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                     }
                 }
             } else {
-                caller.later(
-                        LAST_WORD, () -> fatal("This node's Raft peer stopped unexpectedly"));
+                caller.later(LAST_WORD, () -> fatal("This node's Raft peer stopped unexpectedly"));
             }
             return;
         }
@@ -453,7 +452,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
             if (answer instanceof VoterAnswer.Applied) {
                 LOG.info("Voters are now {}", next.keySet());
             } else {
-                LOG.info("Voter change is not complete yet: {}", failure != null ? failure : answer);
+                LOG.info(
+                        "Voter change is not complete yet: {}", failure != null ? failure : answer);
             }
             return null;
         });

@@ -3,7 +3,10 @@ package dev.belay.persistence.raft;
 import dev.belay.cluster.LeaseAuthority.Verdict;
 import java.util.List;
 
-/** What the state machine says to a command or a query. */
+/**
+ * The state machine's reply to a command or query. Replies to commands are replicated state, so
+ * their text must not change between releases.
+ */
 sealed interface Reply {
     record Done() implements Reply {}
 

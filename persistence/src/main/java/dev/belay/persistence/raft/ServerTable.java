@@ -83,7 +83,7 @@ final class ServerTable {
     private static Optional<String> refusal(JournalGuard guard, Server server) {
         return switch (guard) {
             case Grants(var _, var incarnation) when server.isDoubted(incarnation.value()) ->
-                    notServing(server, incarnation).or(() -> Optional.of(" is suspect"));
+                    notServing(server, incarnation).or(() -> Optional.of(" is doubted"));
             case Grants(var _, var incarnation) -> notServing(server, incarnation);
             case Doubts(var _, var incarnation) -> notServing(server, incarnation);
             case Trusts(var _, var incarnation) -> notServing(server, incarnation);

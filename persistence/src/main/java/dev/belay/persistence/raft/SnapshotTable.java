@@ -13,7 +13,7 @@ final class SnapshotTable {
 
     Reply save(Command.SaveSnapshot save) {
         if (save.sequenceNr() < 0 || save.persistenceId().indexOf('\0') >= 0) {
-            return new Reply.Malformed("A snapshot requires a non-negative sequence number and a NUL-free ID");
+            return new Reply.Malformed("Expected a sequence number from 0, and an id without NUL");
         }
         store.map(Table.SNAPSHOTS)
                 .put(

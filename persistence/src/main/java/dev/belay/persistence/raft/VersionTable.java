@@ -23,7 +23,7 @@ final class VersionTable {
         }
         if (to > version() + 1) {
             return new Reply.GuardRefused(
-                    "the cluster is at version %d and cannot skip to version %d"
+                    "the cluster has version %d, so %d is not the next one"
                             .formatted(version(), to));
         }
         if (to > version()) {

@@ -58,7 +58,9 @@ final class VoterAges {
             ages.put(line.substring(0, blank), Long.parseLong(line.substring(blank + 1)));
         } catch (IndexOutOfBoundsException | NumberFormatException e) {
             throw new IOException(
-                    "Invalid line in %s: '%s' (expected a voter and its age counter)".formatted(file, line), e);
+                    "Invalid line in %s: '%s' (expected a voter and its age counter)"
+                            .formatted(file, line),
+                    e);
         }
     }
 }

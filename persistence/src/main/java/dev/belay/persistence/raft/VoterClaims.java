@@ -184,7 +184,10 @@ final class VoterClaims {
             return;
         }
         try {
-            LOG.info("Cluster log directory {} is empty; previous participation according to the other voters: {}", settings.folder(), part);
+            LOG.info(
+                    "Cluster log directory {} is empty; previous participation according to the other voters: {}",
+                    settings.folder(),
+                    part);
             peer.begin(part == Participation.READMITTED);
             claimOnceHeard(true);
         } catch (IOException | RuntimeException e) {

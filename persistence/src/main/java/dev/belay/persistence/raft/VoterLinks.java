@@ -76,7 +76,9 @@ final class VoterLinks {
                         try {
                             server.getServerRpc()
                                     .handleException(
-                                            voter, new IOException(voter + " is not responding"), true);
+                                            voter,
+                                            new IOException(voter + " is not responding"),
+                                            true);
                             Thread.sleep(SILENCE);
                         } catch (InterruptedException e) {
                             Thread.currentThread().interrupt();

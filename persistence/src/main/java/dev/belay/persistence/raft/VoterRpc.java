@@ -202,7 +202,10 @@ final class VoterRpc implements RpcType {
             }
             var request = arguments != null && arguments.length == 1 ? arguments[0] : null;
             if (isForAnother(request)) {
-                throw new IOException("Request reached voter " + server.getId() + ", but is addressed to another voter");
+                throw new IOException(
+                        "Request reached voter "
+                                + server.getId()
+                                + ", but is addressed to another voter");
             }
             if (method.getName().equals("appendEntriesAsync")
                     && request instanceof AppendEntriesRequestProto append) {

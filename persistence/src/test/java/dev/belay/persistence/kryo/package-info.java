@@ -1,4 +1,4 @@
-/** Tests of the bytes of events and messages. */
+/** Serialization tests for events and messages. */
 @NullMarked
 package dev.belay.persistence.kryo;
 

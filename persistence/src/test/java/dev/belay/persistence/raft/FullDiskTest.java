@@ -155,9 +155,8 @@ class FullDiskTest {
                 });
         // Its last words are read by another thread.
         await().atMost(PATIENCE)
-                .untilAsserted(() ->
-                        assertThat(heard(name, "fatal"))
-                                .contains("cluster log", "is full"));
+                .untilAsserted(
+                        () -> assertThat(heard(name, "fatal")).contains("cluster log", "is full"));
         assertThat(process.exitValue()).isEqualTo(3);
     }
 

@@ -273,7 +273,7 @@ class JournalLogicTest {
             assertThat(append("vm|a", 1, 1, grants(1)))
                     .isEqualTo(
                             new Reply.GuardRefused(
-                                    "Grants[server=alpha, incarnation=#1] does not hold: alpha is suspect"));
+                                    "Grants[server=alpha, incarnation=#1] does not hold: alpha is doubted"));
             assertThat(append("server|alpha", 3, 1, trusts(1))).isEqualTo(DONE);
             assertThat(renew(1)).isEqualTo(Verdict.GRANTED);
             assertThat(append("vm|a", 1, 1, grants(1))).isEqualTo(DONE);

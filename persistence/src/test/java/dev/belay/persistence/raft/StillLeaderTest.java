@@ -57,10 +57,7 @@ class StillLeaderTest {
                 written = write(peers, well.getLast(), written);
                 written = write(peers, still, written);
                 await().atMost(PATIENCE).until(() -> peers.journal(still).obstacle().isPresent());
-                assertThat(peers.journal(still).obstacle())
-                        .get()
-                        .asString()
-                        .contains("stalled");
+                assertThat(peers.journal(still).obstacle()).get().asString().contains("stalled");
             } finally {
                 thaw(peers, still);
             }

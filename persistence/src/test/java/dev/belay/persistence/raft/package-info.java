@@ -1,4 +1,4 @@
-/** Tests of the replicated journal. */
+/** Tests of the cluster log (Raft). */
 @NullMarked
 package dev.belay.persistence.raft;
 

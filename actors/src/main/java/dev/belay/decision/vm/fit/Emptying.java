@@ -154,7 +154,7 @@ public final class Emptying {
     }
 
     public static String why(ServerName left) {
-        return "server %s is in maintenance".formatted(left);
+        return ServerExplanation.maintained(left);
     }
 
     /**

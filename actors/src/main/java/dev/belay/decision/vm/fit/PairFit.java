@@ -115,7 +115,8 @@ public final class PairFit {
         return vm.place()
                 .filter(place -> purpose != PairPurpose.MIRROR && !place.equals(server.name()))
                 .map(place ->
-                        new Refusal(server.name(), "the VM is migrating to server " + place, false));
+                        new Refusal(
+                                server.name(), "the VM is migrating to server " + place, false));
     }
 
     /**

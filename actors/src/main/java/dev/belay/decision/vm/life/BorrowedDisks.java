@@ -142,7 +142,8 @@ final class BorrowedDisks {
         return switch (input) {
             case VmInput.DiskFailed(var right, _, _) when right.equals(s.right()) ->
                     Optional.of(VmSteps.ignored("the local disk copy is no longer in use"));
-            case VmInput.DiskSilent _ -> Optional.of(VmSteps.ignored("the local disk copy is no longer in use"));
+            case VmInput.DiskSilent _ ->
+                    Optional.of(VmSteps.ignored("the local disk copy is no longer in use"));
             case VmInput.PartnerLost(var claimant, var partner, var why)
                     when claimant.equals(s.right()) && partner.equals(lender) ->
                     Optional.of(end(new VmSteps(now, s), s.right(), lender, why).accepted());
@@ -150,7 +151,11 @@ final class BorrowedDisks {
             case VmInput.GuestSent(var primary, var to)
                     when primary.equals(s.right()) && to.equals(lender) ->
                     Optional.of(
-                            end(new VmSteps(now, s), primary, lender, "the guest had already been migrated")
+                            end(
+                                            new VmSteps(now, s),
+                                            primary,
+                                            lender,
+                                            "the guest had already been migrated")
                                     .accepted());
             case VmInput.PartnerLost _, VmInput.PairRaised _ ->
                     Optional.of(VmSteps.ignored("running on the disks of " + lender));

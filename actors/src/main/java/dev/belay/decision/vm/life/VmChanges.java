@@ -75,8 +75,7 @@ final class VmChanges {
         }
         if (!(state instanceof Running || state instanceof Copying || state instanceof Lockstep)) {
             return conflict(
-                    "VM '%s' is changing state. Try again in a moment"
-                            .formatted(wish.name()));
+                    "VM '%s' is changing state. Try again in a moment".formatted(wish.name()));
         }
         boolean otherMedia = !wish.cdroms().equals(spec.cdroms());
         var busy = otherMedia ? whyNoOtherMedia(state) : Optional.<String>empty();

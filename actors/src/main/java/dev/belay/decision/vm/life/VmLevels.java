@@ -115,7 +115,11 @@ public final class VmLevels {
         steps.add(new VmEvent.LevelChanged(steps.now().at(), level));
         return switch (steps.state()) {
             case Copying s ->
-                    VmPair.giveUp(steps, s, "protection level changed to %s".formatted(level), false)
+                    VmPair.giveUp(
+                                    steps,
+                                    s,
+                                    "protection level changed to %s".formatted(level),
+                                    false)
                             .accepted();
             case Lockstep s when !s.vm().wantsPair() -> VmSolo.windDown(steps, s).accepted();
             case GoingSolo _ -> steps.accepted();

@@ -90,8 +90,7 @@ public final class VmLife {
         return switch (input) {
             case VmInput.Create wish -> VmCreation.create(s, now, wish);
             case VmInput.CreateWithDisks wish -> VmCreation.create(s, now, wish);
-            case VmInput.Request _ ->
-                    new Rejected<>(Reason.NOT_FOUND, "No such VM");
+            case VmInput.Request _ -> new Rejected<>(Reason.NOT_FOUND, "No such VM");
             // It was deleted, so nothing of it may run: what turns up was left by a server that was
             // away then.
             case VmInput.ReplicaSeen(var right) when !right.epoch().isAfter(s.last()) ->
@@ -129,8 +128,7 @@ public final class VmLife {
             return VmSteps.ignored("this is the expected instance");
         }
         return right.epoch().isAfter(state.vm().epoch())
-                ? VmSteps.ignored(
-                        "this epoch was never granted")
+                ? VmSteps.ignored("this epoch was never granted")
                 : VmSteps.tell(new VmAction.StopReplica(right, true));
     }
 

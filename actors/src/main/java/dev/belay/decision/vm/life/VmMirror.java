@@ -159,7 +159,10 @@ final class VmMirror {
                         new VmSteps(now, s)
                                 .add(
                                         new VmEvent.MirrorEnded(
-                                                now.at(), s.lost(), holder, "the mirror has stopped"))
+                                                now.at(),
+                                                s.lost(),
+                                                holder,
+                                                "the mirror has stopped"))
                                 .act(new VmAction.Release(holder.server(), holder.epoch()))
                                 .accepted());
     }

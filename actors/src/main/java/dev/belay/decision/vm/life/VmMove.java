@@ -78,7 +78,7 @@ final class VmMove {
         return PairFit.refusals(vm, purpose, now.view(), here, List.of()).stream()
                 .filter(refusal ->
                         refusal.server().equals(to) || refusal.server().equals(here.server()))
-                .map(Refusal::why)
+                .map(Refusal::explanation)
                 .findFirst();
     }
 

@@ -78,8 +78,7 @@ final class VmPair {
                             .map(why -> lookElsewhere(s, now, why))
                             .orElseGet(() ->
                                     VmSteps.ignored("waiting for " + s.candidate() + " to reply"));
-            case VmInput.BackOffOver _ ->
-                    VmSteps.ignored("already looking for a second server");
+            case VmInput.BackOffOver _ -> VmSteps.ignored("already looking for a second server");
             default -> asRunning(s, now, input);
         };
     }
@@ -206,7 +205,8 @@ final class VmPair {
                         .map(why -> giveUp(new VmSteps(now, s), s, why, false).accepted())
                         .orElseGet(() ->
                                 VmSteps.ignoredNews(
-                                        "%s is syncing from %s".formatted(s.secondary(), s.primary()),
+                                        "%s is syncing from %s"
+                                                .formatted(s.secondary(), s.primary()),
                                         input));
             }
         };

@@ -32,10 +32,7 @@ final class VmRunning {
                     VmRecovery.died(new VmSteps(now, s), right, cause, detail).accepted();
             case VmInput.GuestPanicked(var right) when right.equals(s.right()) ->
                     VmRecovery.stopToRestart(
-                                    new VmSteps(now, s),
-                                    right,
-                                    "guest kernel panic",
-                                    false)
+                                    new VmSteps(now, s), right, "guest kernel panic", false)
                             .accepted();
             case VmInput.GuestSwitchedOff(var right) when right.equals(s.right()) ->
                     VmGuest.end(new VmSteps(now, s), right).accepted();

@@ -58,7 +58,11 @@ final class VmSolo {
             case VmInput.PartnerLost(var claimant, var partner, var why)
                     when isOf(s, claimant, partner)
                             && Candidates.mayBeGranted(now.view(), claimant) ->
-                    failover(s, now, claimant, "%s lost contact with its partner: %s".formatted(claimant, why))
+                    failover(
+                                    s,
+                                    now,
+                                    claimant,
+                                    "%s lost contact with its partner: %s".formatted(claimant, why))
                             .accepted();
             case VmInput.HandOver(var primary, var secondary, var asked)
                     when primary.equals(s.primary())
@@ -150,8 +154,7 @@ final class VmSolo {
                 Rights.isLost(input, s.primary()) && !Candidates.lives(now.view(), s.secondary());
         if (!both) {
             return VmSteps.ignored(
-                    "%s, and %s is not responding; will retry"
-                            .formatted(why, s.secondary()));
+                    "%s, and %s is not responding; will retry".formatted(why, s.secondary()));
         }
         // What the secondary's server still runs was never allowed to be heard.
         var steps =
@@ -262,7 +265,8 @@ final class VmSolo {
     /** Two replicas are not wanted any more: one goes on alone, then does what else is wanted. */
     static VmSteps windDown(VmSteps steps, Lockstep s) {
         return winner(steps.now(), s)
-                .map(winner -> solo(steps, winner, loser(s, winner), "the secondary is no longer needed"))
+                .map(winner ->
+                        solo(steps, winner, loser(s, winner), "the secondary is no longer needed"))
                 .orElse(steps);
     }
 
@@ -306,8 +310,7 @@ final class VmSolo {
                     when right.equals(s.winner()) ->
                     VmRecovery.died(steps, right, cause, detail).accepted();
             case VmInput.GuestPanicked(var right) when right.equals(s.winner()) ->
-                    VmRecovery.stopToRestart(steps, right, "guest kernel panic", false)
-                            .accepted();
+                    VmRecovery.stopToRestart(steps, right, "guest kernel panic", false).accepted();
             case VmInput.GuestSwitchedOff(var right) when right.equals(s.winner()) ->
                     VmGuest.end(steps, right).accepted();
             case VmInput.DiskFailed(var right, var disk, var why) when right.equals(s.winner()) ->

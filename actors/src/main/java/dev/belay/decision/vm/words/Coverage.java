@@ -73,7 +73,8 @@ final class Coverage {
     static String whyNotThere(Running s, ClusterView view) {
         return shortage(s, view).isPresent()
                 ? uncovered(s, s.right().server(), view)
-                : "Blocked by " + sentence(
+                : "Blocked by "
+                        + sentence(
                                 Candidates.whyNoRefuge(s.vm(), view, s.right().server()).stream()
                                         .filter(why -> Candidates.hasNewest(s.vm(), why.server()))
                                         .toList())
@@ -135,7 +136,7 @@ final class Coverage {
 
     static String sentence(List<Refusal> refusals) {
         return refusals.stream()
-                .map(refusal -> refusal.server() + ": " + withoutStop(refusal.why()))
+                .map(refusal -> refusal.server() + ": " + withoutStop(refusal.explanation()))
                 .collect(Collectors.joining("; "));
     }
 

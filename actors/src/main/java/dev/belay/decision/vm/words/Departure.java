@@ -1,7 +1,6 @@
 package dev.belay.decision.vm.words;
 
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.server.ServerState.Known;
 import dev.belay.decision.server.ServerState.Maintenance;
@@ -9,7 +8,6 @@ import dev.belay.decision.vm.fit.Candidates;
 import dev.belay.decision.vm.fit.Emptying;
 import dev.belay.decision.vm.fit.PairFit;
 import dev.belay.decision.vm.life.VmRecovery;
-import dev.belay.decision.vm.state.Refusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.BackingOff;
 import dev.belay.decision.vm.state.VmState.Copying;
@@ -55,8 +53,7 @@ public record Departure(VmName vm, boolean moves, String why) {
                     var told = new HashSet<>(left.stream().map(Departure::vm).toList());
                     live.reservations().keySet().stream()
                             .filter(vm -> !told.contains(vm))
-                            .forEach(vm ->
-                                    left.add(moves(vm, "releasing its reserved memory")));
+                            .forEach(vm -> left.add(moves(vm, "releasing its reserved memory")));
                 });
         left.sort(Comparator.comparing(departure -> departure.vm().value()));
         return List.copyOf(left);
@@ -74,15 +71,11 @@ public record Departure(VmName vm, boolean moves, String why) {
                                 && !running.right().server().equals(server))
                 .filter(vm ->
                         vm.vm().pursuit().refusals().stream()
-                                .anyMatch(refusal -> isForMaintenance(refusal, server)))
+                                .anyMatch(refusal ->
+                                        refusal.server().equals(server)
+                                                && refusal.isForMaintenance()))
                 .map(vm -> vm.vm().spec().name())
                 .toList();
-    }
-
-    private static boolean isForMaintenance(Refusal refusal, ServerName server) {
-        return refusal.server().equals(server)
-                && (refusal.why().equals(ServerExplanation.maintained(server))
-                        || refusal.why().equals(Emptying.why(server)));
     }
 
     private static Optional<Departure> of(
@@ -132,8 +125,7 @@ public record Departure(VmName vm, boolean moves, String why) {
                                     view));
             case GoingSolo s when isAt(s.winner(), here) ->
                     Optional.of(moves(vm, "recovering from the loss of its other server"));
-            case Starting s when isAt(s.right(), here) ->
-                    Optional.of(moves(vm, "starting up"));
+            case Starting s when isAt(s.right(), here) -> Optional.of(moves(vm, "starting up"));
             case Stopping s when isAt(s.right(), here) ->
                     Optional.of(
                             moves(
@@ -158,7 +150,8 @@ public record Departure(VmName vm, boolean moves, String why) {
                     FailingOver _,
                     BackingOff _ ->
                     state.vm().ending().stream().anyMatch(right -> isAt(right, here))
-                            ? Optional.of(moves(vm, "stopping its previous instance on this server"))
+                            ? Optional.of(
+                                    moves(vm, "stopping its previous instance on this server"))
                             : onTheWay(here, state, view);
         };
     }
@@ -214,8 +207,7 @@ public record Departure(VmName vm, boolean moves, String why) {
                                     vm,
                                     "stopped here, reserving memory on server %s"
                                             .formatted(s.candidate())));
-            case Starting s ->
-                    Optional.of(moves(vm, "starting on server " + s.right().server()));
+            case Starting s -> Optional.of(moves(vm, "starting on server " + s.right().server()));
             case FailingOver s ->
                     Optional.of(
                             moves(
@@ -229,7 +221,8 @@ public record Departure(VmName vm, boolean moves, String why) {
                                     "failed on server %s, waiting to retry"
                                             .formatted(s.last().server())));
             case BackingOff _ ->
-                    Optional.of(stays(vm, "not running on any server. " + Explanation.of(state, view)));
+                    Optional.of(
+                            stays(vm, "not running on any server. " + Explanation.of(state, view)));
             case Waiting s when s.refusals().isEmpty() ->
                     Optional.of(moves(vm, "stopped here, looking for another server"));
             case Waiting s -> Optional.of(stays(vm, stranded(here, s)));
@@ -289,7 +282,10 @@ public record Departure(VmName vm, boolean moves, String why) {
             return uncopied(s, now, view);
         }
         if (Emptying.roomToMoveTo(s.vm(), s.right(), view).isEmpty()) {
-            return stays(vm, "%s. Stop the VM, or free up capacity on another server".formatted(noRefuge(s, view)));
+            return stays(
+                    vm,
+                    "%s. Stop the VM, or free up capacity on another server"
+                            .formatted(noRefuge(s, view)));
         }
         return now.restartVms()
                 ? moves(vm, "restarting on another server")
@@ -312,7 +308,8 @@ public record Departure(VmName vm, boolean moves, String why) {
     /** A VM at level SYSTEM that runs on one server needs a second one to move. */
     private static Departure alone(Running s, ClusterView view) {
         var vm = s.vm().spec().name();
-        var why = "migration requires a secondary on another server. " + Coverage.alone(s.vm(), view);
+        var why =
+                "migration requires a secondary on another server. " + Coverage.alone(s.vm(), view);
         return looks(s, view)
                 ? moves(vm, why)
                 : stays(

@@ -137,9 +137,7 @@ public final class Explanation {
                         .trouble()
                         .filter(_ -> ((Present) state).vm().failures() > 0)
                         .map(trouble ->
-                                " Last failure: "
-                                        + Coverage.withoutStop(trouble.what())
-                                        + ".")
+                                " Last failure: " + Coverage.withoutStop(trouble.what()) + ".")
                         .orElse("")
                 : "";
     }

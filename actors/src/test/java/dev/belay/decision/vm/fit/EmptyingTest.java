@@ -36,7 +36,6 @@ import dev.belay.decision.VmInput.Cause;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.Losses;
-import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.life.Context;
 import dev.belay.decision.vm.life.VmLife;
@@ -309,7 +308,11 @@ class EmptyingTest {
                 var state = new Running(paired().pursuing(1, refused), RIGHT);
                 assertThat(Departure.unprotected(BETA, List.of(state))).as(other).isEmpty();
             }
-            for (var kept : List.of(ServerExplanation.maintained(BETA), Emptying.why(BETA))) {
+            for (var kept :
+                    List.of(
+                            Emptying.why(BETA),
+                            "server beta is in maintenance",
+                            "it is in maintenance and gets no VMs until you say so: belay server activate beta")) {
                 var refused = List.of(new Refusal(BETA, kept, true));
                 var state = new Running(paired().pursuing(1, refused), RIGHT);
                 assertThat(Departure.unprotected(BETA, List.of(state))).containsExactly(WEB);

@@ -123,7 +123,7 @@ class FailoverCandidatesTest {
 
         assertThat(Explanation.protection(RUNNING, now.view())).isEqualTo(Protection.DEGRADED);
         assertThat(Explanation.of(RUNNING, now.view()))
-                .contains("beta: This server has no bridge 'br7'.");
+                .contains("beta: This server has no bridge 'br7'");
     }
 
     @Test

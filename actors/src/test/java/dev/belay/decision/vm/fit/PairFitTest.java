@@ -76,8 +76,7 @@ class PairFitTest {
     @Test
     void aServerWithAnotherQemuIsNotChosen() {
         assertThat(why(view(ALPHA, I2, 8192), view(BETA, I1, 8192, OTHER_QEMU)))
-                .contains(
-                        "beta: has QEMU 9.2.0 but alpha has 11.1.3");
+                .contains("beta: has QEMU 9.2.0 but alpha has 11.1.3");
     }
 
     @Test

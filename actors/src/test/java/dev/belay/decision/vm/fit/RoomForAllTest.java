@@ -55,8 +55,7 @@ class RoomForAllTest {
         assertThat(Explanation.protection(DB, view)).isEqualTo(Protection.PROTECTED);
         assertThat(Explanation.protection(WEB, view)).isEqualTo(Protection.DEGRADED);
         assertThat(Explanation.of(WEB, view))
-                .contains(
-                        "If alpha fails", "for db and mail,", "512 MiB short");
+                .contains("If alpha fails", "for db and mail,", "512 MiB short");
     }
 
     @Test

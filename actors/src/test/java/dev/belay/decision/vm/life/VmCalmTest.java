@@ -175,7 +175,8 @@ class VmCalmTest {
             assertThat(state).isInstanceOf(Waiting.class);
             assertThat(Explanation.of(state, now.view()))
                     .contains(
-                            "beta: automatic failover", "until 2026-11-01T12:30:00Z by ada: new switch");
+                            "beta: automatic failover",
+                            "until 2026-11-01T12:30:00Z by ada: new switch");
             assertThat(hear(state, BOTH, new VmInput.Tick()))
                     .as("armed again")
                     .isInstanceOf(Placing.class);
@@ -291,7 +292,8 @@ class VmCalmTest {
                             low ->
                                     assertThat(Explanation.of(hear(low, full, again), full.view()))
                                             .contains(
-                                                    "beta: only 192 MiB of 8192", "3000 MiB needed"));
+                                                    "beta: only 192 MiB of 8192",
+                                                    "3000 MiB needed"));
         }
 
         private static VmState onAlpha(String name, int priority) {

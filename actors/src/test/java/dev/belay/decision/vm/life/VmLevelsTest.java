@@ -56,7 +56,8 @@ class VmLevelsTest {
         assertThat(explained(spec(3, DiskKind.MIRRORED)))
                 .startsWith("Running on server alpha")
                 .contains("3 CPUs", "3 disks", "3 NICs");
-        assertThat(explained(spec(3, DiskKind.MIRRORED).at(Level.RESTART))).doesNotContain("tested");
+        assertThat(explained(spec(3, DiskKind.MIRRORED).at(Level.RESTART)))
+                .doesNotContain("tested");
     }
 
     private static String explained(VmSpec spec) {

@@ -408,8 +408,7 @@ class VmMirrorTest {
         private static void assertRefused(Context now, String why) {
             var state = hears(ALONE, now, TICK);
             assertThat(state).isInstanceOf(Running.class);
-            assertThat(Explanation.of(state, now.view()))
-                    .contains("Only this server has", why);
+            assertThat(Explanation.of(state, now.view())).contains("Only this server has", why);
             assertThat(Explanation.protection(state, now.view())).isEqualTo(Protection.DEGRADED);
             assertIgnored(state, now, TICK);
             assertThat(hears(state, BOTH, TICK)).isInstanceOf(Pairing.class);
@@ -465,8 +464,7 @@ class VmMirrorTest {
             assertLeft(TICK, EMPTYING_BETA);
             assertThat(departuresOfBeta(MIRRORED))
                     .containsExactly(
-                            new Departure(
-                                    RIGHT.vm(), true, "dropping its mirror on this server"));
+                            new Departure(RIGHT.vm(), true, "dropping its mirror on this server"));
         }
 
         private static List<Departure> departuresOfBeta(Present state) {

@@ -628,7 +628,9 @@ class VmPairTest {
                                     new VmInput.Create(spec.at(Level.SYSTEM), true)))
                     .isInstanceOfSatisfying(
                             Rejected.class,
-                            no -> assertThat(no.message()).contains("does not support Secure Boot"));
+                            no ->
+                                    assertThat(no.message())
+                                            .contains("does not support Secure Boot"));
         }
 
         @Test
@@ -640,9 +642,7 @@ class VmPairTest {
             assertThat(VmLife.decide(VmHistory.NEW, BOTH, new VmInput.Create(alone, true)))
                     .isInstanceOfSatisfying(
                             Rejected.class,
-                            no ->
-                                    assertThat(no.message())
-                                            .contains("COMPONENT", "two servers"));
+                            no -> assertThat(no.message()).contains("COMPONENT", "two servers"));
         }
     }
 

@@ -178,8 +178,7 @@ public final class VmRules {
                 }
                 case VmEvent.FailoverEnded(_, var report) -> {
                     assertThat(report.steps()).isNotEmpty();
-                    boolean unwanted =
-                            report.steps().getLast().what().startsWith("stop requested");
+                    boolean unwanted = report.steps().getLast().what().startsWith("stop requested");
                     assertThat(report.endedAt().isPresent() && report.to().isPresent())
                             .as("an end: it runs again, or is not wanted any more: %s", report)
                             .isNotEqualTo(unwanted);

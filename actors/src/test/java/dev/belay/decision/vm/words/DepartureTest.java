@@ -70,7 +70,8 @@ class DepartureTest {
                         new VmState.Copying(two, THERE, SECOND_HERE, CopyStage.DISKS, 0),
                         "stopping its secondary on this server"),
                 Arguments.of(
-                        new VmState.Lockstep(two, RIGHT, SECONDARY), "switching over to server beta"),
+                        new VmState.Lockstep(two, RIGHT, SECONDARY),
+                        "switching over to server beta"),
                 Arguments.of(
                         new VmState.Lockstep(two, THERE, SECOND_HERE),
                         "stopping its secondary on this server"),
@@ -81,9 +82,7 @@ class DepartureTest {
                 Arguments.of(
                         new VmState.Stopping(wanted(), RIGHT, false, true),
                         "shutting down to restart on another server"),
-                Arguments.of(
-                        new VmState.Stopping(unwanted, RIGHT, false, false),
-                        "shutting down"),
+                Arguments.of(new VmState.Stopping(unwanted, RIGHT, false, false), "shutting down"),
                 Arguments.of(
                         new VmState.BackingOff(wanted(), RIGHT, Duration.ofSeconds(1)),
                         "failed, waiting to retry"),
