@@ -90,7 +90,10 @@ class ConsoleLabTest {
         browser.choose("What if");
         browser.awaitText(".tabs", first);
         browser.click(first);
-        browser.awaitText("main", "If %s fails now, no VM stays down".formatted(first), "restarts");
+        browser.awaitText(
+                "main",
+                "If %s fails now, all VMs keep running or recover".formatted(first),
+                "restarts");
         photograph("what-if");
 
         open(WITNESS, "#/vm/web");

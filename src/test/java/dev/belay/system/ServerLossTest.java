@@ -43,7 +43,7 @@ class ServerLossTest {
                 .anyMatch(step -> step.startsWith("no heartbeats from " + before))
                 .anyMatch(step -> step.startsWith("fenced " + before))
                 .anyMatch(step -> step.contains("lease expired (waited"))
-                .anyMatch(step -> step.startsWith("running on " + cluster.other(before)));
+                .anyMatch(step -> step.contains("running on " + cluster.other(before)));
         assertThat(
                         report.path("steps")
                                 .valueStream()

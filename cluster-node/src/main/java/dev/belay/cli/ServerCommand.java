@@ -95,7 +95,7 @@ final class ServerCommand {
         return open.isEmpty()
                 ? Optional.empty()
                 : Optional.of(
-                        "OPEN TO ALL: the API on %s requires no token, so anyone who can reach it can stop and delete every VM. Set belay.http.token-file there"
+                        "NO AUTHENTICATION: the API on %s requires no token, so anyone who can reach it can stop and delete every VM. Set belay.http.token-file there"
                                 .formatted(String.join(", ", open)));
     }
 
@@ -126,7 +126,7 @@ final class ServerCommand {
         boolean isNeeded = nodes.valueStream().anyMatch(node -> node.path("needed").asBoolean());
         return isNeeded && !silent.isEmpty()
                 ? Optional.of(
-                        "NO VOTE TO SPARE: with %s down, losing one more voting node breaks quorum and pauses all VMs. Bring all voting nodes back before you shut down another"
+                        "QUORUM AT RISK: with %s down, losing one more voting node breaks quorum and pauses all VMs. Bring all voting nodes back before you shut down another"
                                 .formatted(String.join(" and ", silent)))
                 : Optional.empty();
     }

@@ -21,6 +21,10 @@ final class WrongWords implements IParameterExceptionHandler {
 
     private static final List<Meant> MEANT =
             List.of(
+                    new Meant(
+                            "vm",
+                            "snapshot snapshots",
+                            "Snapshots are not supported. Use: belay vm backup"),
                     new Meant("vm", "ls ps all", "list"),
                     new Meant("vm", "info get status describe inspect dominfo", "show <name>"),
                     new Meant("vm", "new add define import apply deploy launch", "create <file>"),

@@ -159,7 +159,7 @@ record NodeView(
         }
         if (!node.role().equals("server")) {
             return node.reachable()
-                    ? "The witness votes for quorum and runs no VMs."
+                    ? "The witness provides a quorum vote and runs no VMs."
                     : "The witness is not responding. VMs keep running, but if it is down, one more node failure may pause them all.";
         }
         return explanation(node, node.server().orElse(new Unknown()), disarming)
@@ -203,9 +203,7 @@ record NodeView(
                             + fencing.agentFailure()
                                     .map(why -> " Its fence agent failed: " + why)
                                     .orElse("");
-            case Fenced fenced ->
-                    "The server is fenced: %s. It will rejoin automatically when it comes back online."
-                            .formatted(proof(fenced));
+            case Fenced fenced -> "The server is fenced: %s.".formatted(proof(fenced));
         };
     }
 

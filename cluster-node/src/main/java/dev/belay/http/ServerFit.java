@@ -123,7 +123,7 @@ record ServerFit(Admin admin) {
     private static Optional<String> tooSmall(VmSpec spec, ServerView server) {
         return server.memoryMiB() < spec.memoryMiB()
                 ? Optional.of(
-                        "only %d MiB of total memory for VMs, but %d MiB is required"
+                        "This server has only %d MiB for VMs, but the VM needs %d MiB."
                                 .formatted(server.memoryMiB(), spec.memoryMiB()))
                 : Optional.empty();
     }

@@ -296,7 +296,7 @@ final class SpecReader {
         if (kind.isMade() && !file && size == 0 && !disk.faulty("sizeMiB")) {
             disk.fault(
                     "sizeMiB",
-                    "missing; %s %s disk without an image needs a size from 1 to %d"
+                    "required for %s %s disk without an image, for example 20G (1 to %d MiB)"
                             .formatted(article(kind), word(kind), MOST_DISK_MIB));
         }
         if (size > 0 && file && !kind.isMade()) {

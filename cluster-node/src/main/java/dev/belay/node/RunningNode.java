@@ -639,7 +639,7 @@ public final class RunningNode {
             LOG.info("API listening on {}", url);
             if (endpoint.isOpenToAll() && !admin.accounts().areUsed()) {
                 LOG.warn(
-                        "OPEN TO ALL: {} requires no authentication, so anyone who can reach it can stop and delete every VM. Set belay.http.token-file (see {}), or block remote access to this port",
+                        "NO AUTHENTICATION: {} requires no authentication, so anyone who can reach it can stop and delete every VM. Set belay.http.token-file (see {}), or block remote access to this port",
                         url,
                         Manual.page("configuration.md"));
             }

@@ -50,7 +50,7 @@ function draw() {
           ${mayOrder(answers?.me) ? html`<a href="#/new" aria-current=${page === 'new' ? 'page' : nothing}>Create VM</a>` : nothing}
         </nav>
         ${answers?.me?.end ? html`<button @click=${logout}>Log out ${answers.me.name}</button>` : nothing}
-        <span class="live" role="status">${!isStale ? html`<i></i> ${answers?.overview.node ?? ''}` : html`<b>✕ disconnected</b>`}</span>
+        <span class="live" role="status">${!isStale ? html`<i></i> ${answers?.overview.node ?? ''}` : html`<b>✕ ${cluster.isHeard ? 'no quorum' : 'disconnected'}</b>`}</span>
       </header>
       <main class=${isStale && !cluster.problem ? 'stale' : ''}>
         ${old(answers?.overview)}

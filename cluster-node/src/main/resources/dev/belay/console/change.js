@@ -21,7 +21,7 @@ export function change({ name, state, cpus, memoryMiB, priority, disks }) {
       ...made.map((disk) => ({
         label: `Disk size (${disk.name})`, name: `disk ${disk.name}`, now: disk.sizeMiB ? size(disk.sizeMiB) : '', isFixed: !isStopped,
       })),
-      { label: 'Priority (higher starts first when capacity is low)', name: 'priority', now: `${priority}` },
+      { label: 'Start priority (highest first)', name: 'priority', now: `${priority}` },
     ],
     body: (changed) => ({
       ...Object.fromEntries(['memoryMiB', 'cpus', 'priority'].filter((field) => changed.has(field)).map((field) => [field, number(changed.get(field))])),

@@ -75,7 +75,7 @@ const head = (server) => html`
 function row(vm, servers, { sign, word, tone }) {
   return html`<li><a class="row ${tone}" href="#/vm/${vm.name}">
     <span class="name"><b>${vm.name}</b> <small>${vm.level.toLowerCase()}</small></span>
-    <span class="where">${where(vm)}</span>
+    <span class="where">${where(vm, servers)}</span>
     <span class="cells" aria-hidden="true">
       ${rope(vm, servers)}
       ${knot(vm.primary, vm.condition === 'STARTING' ? 'starting' : 'runs', servers)}
@@ -85,9 +85,9 @@ function row(vm, servers, { sign, word, tone }) {
   </a></li>`;
 }
 
-function where({ primary, secondary, lockstep }) {
+function where({ primary, secondary, lockstep }, servers) {
   if (!primary) return secondary ? `not running, disks on ${secondary}` : 'not running';
-  if (!secondary) return `on ${primary}`;
+  if (!secondary || servers.some((server) => server.name === secondary && isLost(server))) return `on ${primary}`;
   return lockstep ? `on ${primary} and ${secondary}` : `on ${primary}, replicated to ${secondary}`;
 }
 

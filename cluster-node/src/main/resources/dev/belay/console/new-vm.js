@@ -130,9 +130,9 @@ export function view() {
           aria-invalid=${why === nothing ? nothing : 'true'} aria-describedby=${why} @change=${type}>
           ${Object.entries(levels).map(([level, what]) => html`<option value=${level.toLowerCase()}
             ?selected=${form.level === level.toLowerCase()}>${level.toLowerCase()}: ${what}</option>`)}</select>`)}
-        ${input('image', 'Disk image (name, or path on every server)', 'none (empty disk)')}
+        ${input('image', 'Disk image (cluster image or file path)', 'none (empty disk)')}
         ${input('size', 'Disk size', form.image ? 'same as the image' : '20G')}
-        ${input('medium', 'Installation ISO (name, or path on every server)', 'none')}
+        ${input('medium', 'Installation ISO (cluster image or file path)', 'none')}
         ${input('bridge', 'Network bridge', 'none')}
       </div>
       <div>

@@ -43,7 +43,7 @@ function concern({ urgency, title, why, todo, down, unprotected }) {
     <b><span class="sign" aria-hidden="true">${{ bad: '✕', warn: '!', quiet: 'i' }[tone]}</span> ${title}</b>
     <p>${why}</p>
     ${todo ? html`<p><b>What to do:</b> ${todo}</p>` : nothing}
-    ${names('Down', down)} ${names('Not protected', unprotected)}
+    ${names('Affected', down)} ${names('Not protected', unprotected)}
   </li>`;
 }
 
@@ -55,7 +55,7 @@ const names = (what, vms) => (vms.length ? html`<p>${what}:
 /** A VM's way from one server to another, in a few words. */
 export const way = ({ from, to, totalMs, planned }) =>
   totalMs === null ? `${planned ? 'migrating' : 'failing over'} from ${from}`
-  : from === to ? `restarted on ${to}`
+  : from === to ? `recovered on ${to}`
   : `${planned ? 'migrated' : 'failed over'} from ${from} to ${to}`;
 
 const passage = (it) => html`<li>

@@ -12,7 +12,7 @@ export function view({ vm, name }) {
     <p class="soft">${vm.explanation}</p>
     ${keyboard()}
     <vm-screen class="guest" name=${name} run=${run(vm)}></vm-screen>
-    ${vm.level === 'SYSTEM' ? html`<p class="soft">The screen may show changes that have not reached the secondary yet.</p>` : nothing}`;
+    ${vm.level === 'SYSTEM' ? html`<p class="soft">After a failover, the screen may jump back to an earlier state.</p>` : nothing}`;
 }
 
 customElements.define('vm-screen', class extends Guest {

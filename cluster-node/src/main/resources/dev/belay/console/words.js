@@ -30,7 +30,7 @@ export const conditions = {
 
 export const levels = {
   RESTART: 'restarts on another server after a failure',
-  COMPONENT: 'also keeps running if a disk or uplink fails',
+  COMPONENT: 'keeps running if a disk or uplink fails',
   SYSTEM: 'keeps running if a server fails (lockstep)',
 };
 

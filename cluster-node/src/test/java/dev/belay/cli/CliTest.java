@@ -158,7 +158,10 @@ class CliTest {
         assertThat(belay("what-if alpha")).isZero();
         assertThat(out())
                 .startsWith("If alpha fails")
-                .contains("no VM stays down", "1 VM reboots", "web restarts on beta");
+                .contains(
+                        "all VMs keep running or recover",
+                        "1 VM would restart",
+                        "web restarts on beta");
         assertThat(belay("what-if omega")).isEqualTo(1);
         assertThat(err()).contains("no server or witness named 'omega'");
     }
@@ -538,7 +541,7 @@ class CliTest {
 
         assertThat(belay("server list")).isZero();
         assertThat(out())
-                .startsWith("OPEN TO ALL: ")
+                .startsWith("NO AUTHENTICATION: ")
                 .contains("API on gamma", "belay.http.token-file", "NAME ");
     }
 
@@ -965,5 +968,21 @@ class CliTest {
     private int closedPort() throws IOException {
         closed.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
         return closed.getLocalPort();
+    }
+
+    @Test
+    void aScreenshotThatCannotBeWrittenNamesTheFile() {
+        node.admin.says = Optional.of("picture");
+        belay("vm create -f " + spec);
+        var file = folder.resolve("missing/web.png");
+
+        assertThat(belay("vm screenshot web " + file)).isEqualTo(1);
+        assertThat(err()).contains("Cannot write " + file);
+    }
+
+    @Test
+    void aMissingFeatureIsNamedWithItsAlternative() {
+        assertThat(belay("vm snapshot web")).isEqualTo(2);
+        assertThat(err()).contains("belay vm backup");
     }
 }

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Commands that an answer names ask the same nodes as the one that prints it. */
 class SuggestionsTest {
@@ -29,5 +31,12 @@ class SuggestionsTest {
     void inTextAllAre() {
         assertThat(printed("See: belay events web", " --lab x", false))
                 .isEqualTo("See: belay events --lab x web");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"status", "what-if", "drill", "image", "cluster", "alert"})
+    void aSuggestionAddressesTheSameCluster(String command) {
+        assertThat(printed("Run: belay " + command, " --lab x", false))
+                .endsWith(command + " --lab x");
     }
 }

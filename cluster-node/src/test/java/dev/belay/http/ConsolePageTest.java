@@ -94,7 +94,8 @@ class ConsolePageTest {
         node.create("web");
 
         awaitPage("", "running and protected", "beta has never joined", "<b>web</b>");
-        awaitPage("#/what-if/alpha", "If alpha fails", "no VM stays down", "restarts");
+        awaitPage(
+                "#/what-if/alpha", "If alpha fails", "all VMs keep running or recover", "restarts");
         awaitPage("#/new", "Create a VM", "Protection level", ">Create</button>");
         awaitPage("#/vm/web", "web is protected", "Running on server alpha");
         awaitPage("#/server/alpha", "alpha is up", "What if it fails");

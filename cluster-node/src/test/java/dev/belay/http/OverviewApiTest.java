@@ -30,10 +30,10 @@ class OverviewApiTest {
         var overview = node.get("/api/v1/overview").body();
 
         assertThat(overview.path("node").asText()).isEqualTo("alpha");
-        assertThat(overview.at("/status/scope").asText()).isEqualTo("1 VM on 2 servers");
+        assertThat(overview.at("/status/scope").asText()).isEqualTo("1 VM, 2 servers");
         assertThat(overview.path("nodes").findValuesAsText("name"))
                 .containsExactly("alpha", "beta", "gamma");
-        assertThat(overview.at("/nodes/0/ifItDies").asText()).isEqualTo("1 VM reboots");
+        assertThat(overview.at("/nodes/0/ifItDies").asText()).isEqualTo("1 VM would restart");
         assertThat(overview.at("/vms/0/condition").asText()).isEqualTo("PROTECTED");
         assertThat(overview.at("/vms/0/primary").asText()).isEqualTo("alpha");
     }

@@ -63,8 +63,7 @@ public final class Demo implements Callable<Integer> {
         say(
                 "Belay demo: VM failover in a lab cluster of two servers and a witness on this machine.");
         say("Each node runs in its own network namespace. The VMs are real QEMU guests.");
-        say(
-                "(Belay normally quarantines a server that fails three times in an hour. The demo skips that.)");
+        say("Quarantine of repeatedly failing servers is disabled for this demo.");
         OtherWork.much(Set.of(ProcessHandle.current().pid()))
                 .ifPresent(busy -> {
                     say(busy);
@@ -173,6 +172,7 @@ public final class Demo implements Callable<Integer> {
                             + ".");
             failOver(lab, client, first);
             say("Test records on disk after the failover: " + lines.count() + " of " + LINES + ".");
+            say("Powering " + first.node() + " back on.");
             lab.start(first.node());
         }
         lab.awaitReady(GUEST_PATIENCE);
@@ -217,8 +217,8 @@ public final class Demo implements Callable<Integer> {
         Shell.pause(LOOK_AROUND.toMillis());
         after = client.seen();
         timeline(lab, killedAt);
-        say("Time from power cut to VM restart:  " + seconds(killedAt, started));
-        say("Time from power cut to first reply: " + seconds(killedAt, reply));
+        say("Time from power cut to VM restart: " + seconds(killedAt, started));
+
         say(
                 "Replies: "
                         + before
@@ -258,18 +258,12 @@ public final class Demo implements Callable<Integer> {
         }
         var last = report.get();
         say(
-                "Timeline of failover "
-                        + last.path("number").asText()
-                        + ", "
-                        + last.path("cause").asText()
-                        + ", from "
-                        + last.path("from").asText()
-                        + " to "
-                        + last.path("to").asText()
-                        + ", "
-                        + last.path("totalMs").asText()
-                        + " ms total:");
-        line("SINCE CUT", "NODE", "STEP", "DURATION");
+                "Failover from %s to %s (cause: %s), timed from the power cut:"
+                        .formatted(
+                                last.path("from").asText(),
+                                last.path("to").asText(),
+                                last.path("cause").asText()));
+        line("ELAPSED", "NODE", "STEP", "DURATION");
         for (var step : last.path("steps")) {
             var at = instant(step.path("at"));
             var after =

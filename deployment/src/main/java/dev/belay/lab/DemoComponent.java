@@ -6,7 +6,7 @@ import java.util.function.Consumer;
 
 /** In the demo, a disk fails under a VM that does not notice. */
 final class DemoComponent {
-    private static final String VM = "parts";
+    private static final String VM = "db";
     private static final Duration PATIENCE = Duration.ofSeconds(120);
     private static final Duration BETWEEN_LINES = Duration.ofMillis(5);
     private static final int LINES = 10;

@@ -84,7 +84,7 @@ final class LabGuests {
                 lab.apis(),
                 "/api/v1/vms/" + guest.name() + "/protect?level=system",
                 LabStore.JSON.createObjectNode());
-        lab.progress().say("VM " + guest.name() + " is now set to protection level 'system'");
+        lab.progress().say("Starting lockstep for VM " + guest.name() + ".");
         return guest;
     }
 
@@ -146,12 +146,7 @@ final class LabGuests {
         while (true) {
             var answer = ask(address);
             if (answer.isPresent()) {
-                lab.progress()
-                        .say(
-                                "the guest at "
-                                        + address
-                                        + " is up (boot ID, uptime, requests served): "
-                                        + answer.get());
+                lab.progress().say("The guest at " + address + " is up.");
                 return answer.get();
             }
             var now = System.nanoTime();

@@ -88,7 +88,7 @@ final class LifeCommands {
                                     .withProgress(common.progress));
             var seconds = common.progress.seconds();
             var status = lab.status();
-            common.progress.say("lab " + common.name + " is up");
+            common.progress.say("Lab '" + common.name + "' is up.");
             var json = (ObjectNode) StatusText.json(status);
             json.put("tookMs", Math.round(seconds * 1000));
             var suffix =
@@ -229,7 +229,7 @@ final class LifeCommands {
             common.lab().down();
             return common.print(
                     common.object().put("name", common.name).put("removed", true),
-                    "lab " + common.name + " removed");
+                    "Lab '" + common.name + "' removed.");
         }
     }
 }

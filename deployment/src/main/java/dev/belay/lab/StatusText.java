@@ -30,7 +30,7 @@ final class StatusText {
     }
 
     static String table(LabStatus status) {
-        var text = new StringBuilder("Lab " + status.name() + "\n");
+        var text = new StringBuilder("Lab: " + status.name() + "\n");
         var format = "  %-10s %-8s %-10s %-8s %-24s %s%n";
         text.append(format.formatted("NODE", "ROLE", "STATE", "LINK", "API", "").stripTrailing());
         for (var node : status.nodes()) {

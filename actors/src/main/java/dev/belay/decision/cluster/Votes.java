@@ -53,13 +53,14 @@ public record Votes(List<ServerName> voters, List<ServerName> silent) {
         return canSpare(node)
                 ? Optional.empty()
                 : Optional.of(
-                        "Without %s, the cluster loses quorum and all VMs pause, because %s."
+                        "Losing %s would break quorum and pause all VMs, because %s."
                                 .formatted(node, why()));
     }
 
     private String why() {
         return silent.isEmpty()
-                ? "it has too few voting nodes (%d). Add a witness".formatted(voters.size())
+                ? "the cluster has too few voting nodes (%d). Add a witness"
+                        .formatted(voters.size())
                 : silent.stream().map(ServerName::value).collect(Collectors.joining(" and "))
                         + (silent.size() == 1 ? " is" : " are")
                         + " not responding";

@@ -99,9 +99,9 @@ final class Concerns {
                                 Urgency.NONE,
                                 Optional.empty(),
                                 "The API does not require authentication",
-                                "Anyone who can reach %s can stop or delete any VM without a token."
+                                "Anyone who can reach the API (on %s) can stop or delete any VM without a token."
                                         .formatted(String.join(", ", open)),
-                                "Set belay.http.token-file.",
+                                "Create a user with belay user add, or set belay.http.token-file.",
                                 view -> view,
                                 Optional.empty()));
     }
@@ -118,7 +118,7 @@ final class Concerns {
                         Urgency.NOW,
                         Optional.empty(),
                         "This node has lost quorum",
-                        "Either this node is isolated or the other nodes are down. It shows the last known state. Without quorum, all VMs are paused.",
+                        "Either this node is isolated or the other nodes are down. It shows the last known state. Servers without quorum pause their VMs.",
                         "Check another node. If none has quorum, bring voting nodes back online until more than half are up.",
                         view -> view,
                         Optional.empty()));

@@ -54,7 +54,7 @@ public record Forecast(
                         .formatted(
                                 server,
                                 down.isEmpty()
-                                        ? "no VM stays down"
+                                        ? "all VMs keep running or recover"
                                         : Phrase.list(down)
                                                 + (down.size() == 1 ? " stays" : " stay")
                                                 + " down"),
@@ -62,9 +62,9 @@ public record Forecast(
                 "%s This is only a prediction, based on the current cluster state."
                         .formatted(
                                 boots == 0
-                                        ? "No VM reboots."
+                                        ? "No VMs would restart."
                                         : Phrase.count(boots, "VM")
-                                                + (boots == 1 ? " reboots" : " reboot")
+                                                + " would restart"
                                                 + " on another server."),
                 fates);
     }
@@ -73,9 +73,7 @@ public record Forecast(
         if (down > 0) {
             return Phrase.count(down, "VM") + (down == 1 ? " stays" : " stay") + " down";
         }
-        return boots == 0
-                ? UNTOUCHED
-                : Phrase.count(boots, "VM") + (boots == 1 ? " reboots" : " reboot");
+        return boots == 0 ? UNTOUCHED : Phrase.count(boots, "VM") + " would restart";
     }
 
     private static List<VmName> with(Outcome outcome, List<Fate> fates) {

@@ -101,10 +101,10 @@ public record Status(
     private static String scope(Seen seen, long wanted) {
         long servers = seen.nodes().stream().filter(SeenNode::isServer).count();
         long off = seen.vms().size() - wanted;
-        return "%s on %s%s"
+        return "%s, %s%s"
                 .formatted(
                         Phrase.count(wanted, "VM"),
                         Phrase.count(servers, "server"),
-                        off == 0 ? "" : ", plus %d stopped".formatted(off));
+                        off == 0 ? "" : ", plus " + Phrase.count(off, "stopped VM"));
     }
 }

@@ -36,7 +36,7 @@ class StatusTest {
 
         assertThat(status.concerns()).isEmpty();
         assertThat(status.sentence()).isEqualTo("All VMs are running and protected");
-        assertThat(status.scope()).isEqualTo("3 VMs on 3 servers");
+        assertThat(status.scope()).isEqualTo("3 VMs, 3 servers");
         assertThat(status.health()).isEqualTo(Health.HEALTHY);
         assertThat(status.act()).isFalse();
     }

@@ -27,8 +27,8 @@ class WhatIfTest {
     void eachVmGoesOnByItsLevel() {
         var forecast = ALL.ifDies(ALPHA);
 
-        assertThat(forecast.sentence()).contains("alpha", "no VM stays down");
-        assertThat(forecast.inShort()).isEqualTo("1 VM reboots");
+        assertThat(forecast.sentence()).contains("alpha", "all VMs keep running or recover");
+        assertThat(forecast.inShort()).isEqualTo("1 VM would restart");
         assertThat(forecast.fates())
                 .extracting(
                         fate -> fate.vm().value(),

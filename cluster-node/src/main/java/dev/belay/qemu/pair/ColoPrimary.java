@@ -82,7 +82,7 @@ public final class ColoPrimary {
         }
         removeSockets();
         awaitRunning();
-        laps.lap("resumed the guest standalone");
+        laps.lap("resumed the guest without lockstep");
         for (var k = 0; k < disks; k++) {
             qmp.deleteNodes(PairCommand.primaryNodes(k, secondary));
             // Of a copy that broke off; the next one compares anew.

@@ -83,7 +83,7 @@ final class Governor {
         }
         if (!next.equals(now)) {
             log.info(
-                    "{}: checkpoint interval is now {} ms (was {} ms); recent pause {} ms, {} of {} checkpoints on demand, pause budget {} ms",
+                    "{}: checkpoint interval is now {} ms (was {} ms); recent pause {} ms, {} of {} checkpoints on demand, latency budget {} ms",
                     replica.right(),
                     next.toMillis(),
                     now.toMillis(),

@@ -132,8 +132,8 @@ final class VmPlacement {
      */
     static VmSteps grant(VmSteps steps, RunRight right) {
         return steps.step(
-                        "granted epoch %s to %s%s"
-                                .formatted(right.epoch(), right.server(), right.incarnation()))
+                        "authorized %s to start the VM (epoch %s)"
+                                .formatted(right.server(), right.epoch()))
                 .add(new VmEvent.RightGranted(steps.now().at(), right))
                 .act(Actions.start(steps.vm(), right));
     }

@@ -55,7 +55,7 @@ public final class VmRecovery {
     static VmSteps started(VmSteps steps, RunRight right, String detail, List<Timing> timings) {
         var now = steps.now();
         timed(steps, right, timings);
-        steps.step("running on " + right.server() + ": " + detail)
+        steps.step("VM running on %s (%s)".formatted(right.server(), detail))
                 .add(new VmEvent.VmStarted(now.at(), right, detail));
         steps.vm()
                 .failover()
@@ -175,7 +175,7 @@ public final class VmRecovery {
                         .map(seen -> new Step(seen.at(), seen.where(), seen.what(), -1))
                         .toList());
         return steps.step(
-                        "fenced %s%s in the cluster log: it can no longer renew its lease or start VMs"
+                        "fenced %s%s, so it cannot start VMs or renew its lease"
                                 .formatted(right.server(), right.incarnation()))
                 .act(new VmAction.AskStanding(right.server(), right.incarnation()));
     }

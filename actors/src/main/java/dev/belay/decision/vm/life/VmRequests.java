@@ -49,7 +49,7 @@ final class VmRequests {
             case VmInput.Delete(var force) when !force && !(state instanceof Stopped) ->
                     new Rejected<>(
                             Reason.CONFLICT,
-                            "VM '%s' is not stopped. Stop it first, or force the deletion"
+                            "VM '%s' is not stopped. Stop it first, or force the deletion with --force"
                                     .formatted(name));
             case VmInput.Delete _ -> end(state, wish(new VmSteps(now, state), true), true);
         };

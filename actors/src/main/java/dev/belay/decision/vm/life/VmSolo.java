@@ -62,7 +62,8 @@ final class VmSolo {
                                     s,
                                     now,
                                     claimant,
-                                    "%s lost contact with its partner: %s".formatted(claimant, why))
+                                    "the instance on %s lost contact with its lockstep peer: %s"
+                                            .formatted(claimant.server(), why))
                             .accepted();
             case VmInput.HandOver(var primary, var secondary, var asked)
                     when primary.equals(s.primary())
@@ -192,12 +193,8 @@ final class VmSolo {
     static VmSteps solo(VmSteps steps, RunRight winner, RunRight loser, String why) {
         return choose(
                 steps.step(
-                                "selected %s on %s to continue alone; %s on %s is outdated"
-                                        .formatted(
-                                                winner.epoch(),
-                                                winner.server(),
-                                                loser.epoch(),
-                                                loser.server()))
+                                "selected %s to continue alone; the instance on %s is outdated"
+                                        .formatted(winner.server(), loser.server()))
                         .act(new VmAction.GoSolo(winner, loser)),
                 winner,
                 loser,

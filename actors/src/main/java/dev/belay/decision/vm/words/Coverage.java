@@ -57,10 +57,10 @@ final class Coverage {
                     .formatted(here, several(shortage.get()), shortage.get().missingMiB());
         }
         if (state.vm().spec().isPinned()) {
-            return "A local disk pins the VM to this server. If the server fails, the VM stays down until it returns.";
+            return "A local disk pins the VM to this server. If the server fails, the VM stays down until the server is back.";
         }
         if (state.vm().spec().isMirrored()) {
-            return "Only this server has the VM's disks. If it fails, the VM stays down until it returns. "
+            return "Only this server has the VM's disks. If the server fails, the VM stays down until the server is back. "
                     + alone(state.vm(), view);
         }
         return view.servers().size() < 2
@@ -126,9 +126,9 @@ final class Coverage {
                     : "Looking for a second server.";
         }
         return vm.wantsMirror()
-                ? "No other server can mirror the disks (%s). Replication starts as soon as one is available."
+                ? "No other server can mirror the disks (%s). Replication starts as soon as a server is available."
                         .formatted(sentence(refusals))
-                : "No other server can host the secondary, which needs %d MiB (%s). Syncing starts as soon as one is available."
+                : "No other server can host the secondary, which needs twice the VM's memory, or %d MiB (%s). Syncing starts as soon as a server is available."
                         .formatted(
                                 PairFit.secondaryMiB(vm.spec(), PairPurpose.LOCKSTEP),
                                 sentence(refusals));
