@@ -20,7 +20,7 @@ class WorkloadFiguresTest {
                 .last()
                 .asString()
                 .matches(
-                        "data base, a transaction +8 +400 : 100 +2.00 : 50.0 +2.00 : 50.0"
+                        "database, a transaction +8 +400 : 100 +2.00 : 50.0 +2.00 : 50.0"
                                 + " +7.50 +20 % +1.5 s");
     }
 

@@ -143,7 +143,7 @@ class CalmTest {
     private static Instant whenFenced(JsonNode report) {
         return report.path("steps")
                 .valueStream()
-                .filter(step -> step.path("what").asText().startsWith("fenced "))
+                .filter(step -> step.path("what").asText().contains("can no longer start VMs"))
                 .map(step -> Instant.parse(step.path("at").asText()))
                 .findFirst()
                 .orElseThrow();

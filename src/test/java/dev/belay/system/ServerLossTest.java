@@ -41,8 +41,8 @@ class ServerLossTest {
         assertThat(report.path("totalMs").asLong()).isPositive();
         assertThat(cluster.steps(report))
                 .anyMatch(step -> step.startsWith("no heartbeats from " + before))
-                .anyMatch(step -> step.startsWith("fenced " + before))
-                .anyMatch(step -> step.contains("lease expired (waited"))
+                .anyMatch(step -> step.startsWith("fencing " + before))
+                .anyMatch(step -> step.contains("lease expired during"))
                 .anyMatch(step -> step.contains("running on " + cluster.other(before)));
         assertThat(
                         report.path("steps")
@@ -80,9 +80,9 @@ class ServerLossTest {
         cluster.assertMovedForRefusals("emptied", guest, before);
         assertThat(cluster.steps(cluster.lastReport("emptied")))
                 .anyMatch(step -> step.contains("no Belay processes"))
-                .anyMatch(step -> step.startsWith("fenced " + before))
+                .anyMatch(step -> step.startsWith("fencing " + before))
                 // Refusals are evidence and no proof.
-                .anyMatch(step -> step.contains("lease expired (waited"));
+                .anyMatch(step -> step.contains("lease expired during"));
         cluster.lab().start(before);
         cluster.lab().awaitReady(before, Cluster.PATIENCE);
         cluster.delete("emptied");

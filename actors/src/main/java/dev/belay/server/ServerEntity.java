@@ -300,7 +300,7 @@ public final class ServerEntity
             case ServerAction.AwaitLease await -> {
                 var wait = await.length().orElseGet(surroundings::longestLeaseWait);
                 var why =
-                        "lease expired (waited %d ms)%s"
+                        "lease expired during the preceding %d ms wait%s"
                                 .formatted(
                                         wait.toMillis(),
                                         // Had it, nobody would listen any more.

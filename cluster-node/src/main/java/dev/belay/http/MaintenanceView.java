@@ -2,7 +2,6 @@ package dev.belay.http;
 
 import dev.belay.admin.Admin;
 import dev.belay.admin.Admin.NodeInfo;
-import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.server.ServerState.Known;
 import dev.belay.decision.vm.words.Departure;
 import dev.belay.model.ServerName;
@@ -55,7 +54,8 @@ record MaintenanceView(
     }
 
     String inWords(ServerName server) {
-        return ServerExplanation.asSentence(ServerExplanation.maintained(server)) + " " + left();
+        return "It is in maintenance mode and accepts no VMs (to exit: belay server activate %s). %s"
+                .formatted(server, left());
     }
 
     private String left() {

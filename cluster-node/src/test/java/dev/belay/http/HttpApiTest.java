@@ -479,9 +479,9 @@ class HttpApiTest {
                 answer,
                 422,
                 "no-server-fits",
-                "alpha: only 1024 MiB",
+                "alpha: This server has only 1024 MiB",
                 "1025 MiB",
-                "beta: only 512 MiB");
+                "beta: This server has only 512 MiB");
         assertThat(node.admin.requests).isEmpty();
     }
 
@@ -505,7 +505,7 @@ class HttpApiTest {
                 422,
                 "no-server-fits",
                 "alpha: no bridge.",
-                "beta: only 512 MiB");
+                "beta: This server has only 512 MiB");
     }
 
     @Test
@@ -514,7 +514,7 @@ class HttpApiTest {
                 create(sized(513).replaceFirst("\\{", "{\"placement\": {\"only\": [\"beta\"]}, ")),
                 422,
                 "no-server-fits",
-                "placement.only. beta: only 512 MiB");
+                "placement.only. beta: This server has only 512 MiB");
     }
 
     /** Gamma is a witness, and runs none. */

@@ -248,7 +248,7 @@ class SpecParserTest {
                 "disks: [{name: a, kind: nfs, path: /a.img}] | disks[0].kind | one of shared, ephemeral, local",
                 "disks: [{name: a, kind: shared}] | disks[0].path | missing; a shared disk needs",
                 "disks: [{name: a, kind: local}] | disks[0].path | missing; a local disk needs",
-                "disks: [{name: a, kind: ephemeral}] | disks[0].sizeMiB | missing",
+                "disks: [{name: a, kind: ephemeral}] | disks[0].sizeMiB | required",
                 "disks: [{name: a, kind: ephemeral, sizeMiB: -1}] | disks[0].sizeMiB | from 0",
                 "disks: [{name: a, kind: shared, path: a.img}] | disks[0].path | absolute",
                 "disks: [{name: a, kind: shared, path: /a.img, image: /b.img}] | disks[0].image | either",

@@ -217,7 +217,9 @@ public final class Demo implements Callable<Integer> {
         Shell.pause(LOOK_AROUND.toMillis());
         after = client.seen();
         timeline(lab, killedAt);
-        say("Time from power cut to VM restart: " + seconds(killedAt, started));
+        say(
+                "Time from power cut until the new QEMU process was launched: "
+                        + seconds(killedAt, started));
 
         say(
                 "Replies: "

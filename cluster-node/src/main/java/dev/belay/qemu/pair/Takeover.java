@@ -173,7 +173,7 @@ public final class Takeover {
         above.stayWhenFailed();
         leaveChain(qmp);
         legs.discard(replica.manifest().spec(), replica.right().epoch());
-        laps.lap("detached the disk overlays");
+        laps.lap("released the temporary lockstep disk buffers");
         return laps.all();
     }
 

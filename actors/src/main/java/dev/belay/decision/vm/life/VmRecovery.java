@@ -175,15 +175,13 @@ public final class VmRecovery {
                         .map(seen -> new Step(seen.at(), seen.where(), seen.what(), -1))
                         .toList());
         return steps.step(
-                        "fenced %s%s, so it cannot start VMs or renew its lease"
-                                .formatted(right.server(), right.incarnation()))
+                        "fencing %s: it can no longer start VMs or renew its lease"
+                                .formatted(right.server()))
                 .act(new VmAction.AskStanding(right.server(), right.incarnation()));
     }
 
     static VmSteps proved(VmSteps steps, RunRight right, Proof proof) {
-        steps.step(
-                        "fencing of %s%s confirmed: %s"
-                                .formatted(right.server(), right.incarnation(), proof.detail()))
+        steps.step("fencing of %s confirmed: %s".formatted(right.server(), proof.detail()))
                 .add(new VmEvent.LossProved(steps.now().at(), right, proof));
         endMirror(steps, right, "the VM has stopped");
         return VmPlacement.pursue(steps, List.of());

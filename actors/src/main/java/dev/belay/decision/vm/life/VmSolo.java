@@ -62,8 +62,14 @@ final class VmSolo {
                                     s,
                                     now,
                                     claimant,
-                                    "the instance on %s lost contact with its lockstep peer: %s"
-                                            .formatted(claimant.server(), why))
+                                    "%s lost its lockstep connection to %s: %s"
+                                            .formatted(
+                                                    claimant.server(),
+                                                    (claimant.equals(s.primary())
+                                                                    ? s.secondary()
+                                                                    : s.primary())
+                                                            .server(),
+                                                    why))
                             .accepted();
             case VmInput.HandOver(var primary, var secondary, var asked)
                     when primary.equals(s.primary())

@@ -128,10 +128,10 @@ final class Coverage {
         return vm.wantsMirror()
                 ? "No other server can mirror the disks (%s). Replication starts as soon as a server is available."
                         .formatted(sentence(refusals))
-                : "No other server can host the secondary, which needs twice the VM's memory, or %d MiB (%s). Syncing starts as soon as a server is available."
+                : "No other server can host the secondary (%s). Syncing starts once a server is available with %d MiB free, twice the VM's memory."
                         .formatted(
-                                PairFit.secondaryMiB(vm.spec(), PairPurpose.LOCKSTEP),
-                                sentence(refusals));
+                                sentence(refusals),
+                                PairFit.secondaryMiB(vm.spec(), PairPurpose.LOCKSTEP));
     }
 
     static String sentence(List<Refusal> refusals) {

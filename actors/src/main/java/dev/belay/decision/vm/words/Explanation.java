@@ -236,7 +236,7 @@ public final class Explanation {
                                     Coverage.votes(view, s.primary(), s.secondary()),
                                     s.vm().spec().guestAgent()
                                             ? ""
-                                            : " The guest clock will fall behind unless a time service in the guest corrects it.");
+                                            : " Lockstep makes the guest clock fall behind, so run NTP in the guest.");
             case GoingSolo s ->
                     "Continuing on server %s alone. Stopping the instance on server %s."
                             .formatted(s.winner().server(), s.loser().server());

@@ -232,7 +232,7 @@ class ExplanationTest {
         var full = List.of(new Refusal(BETA, "its disk is full.", true));
 
         assertThat(of(new Running(paired().pursuing(0, full), RIGHT), BOTH))
-                .contains("2048 MiB (beta: its disk is full)");
+                .contains("2048 MiB", "(beta: its disk is full)");
         assertThat(of(new Running(copied().pursuing(0, full), RIGHT), BOTH))
                 .contains("mirror the disks (beta: its disk is full)");
     }
