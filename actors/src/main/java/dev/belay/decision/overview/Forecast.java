@@ -64,8 +64,7 @@ public record Forecast(
                                 boots == 0
                                         ? "No VMs would restart."
                                         : Phrase.count(boots, "VM")
-                                                + " would restart"
-                                                + " on another server."),
+                                                + " would restart on another server."),
                 fates);
     }
 

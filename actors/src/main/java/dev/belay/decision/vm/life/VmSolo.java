@@ -63,13 +63,7 @@ final class VmSolo {
                                     now,
                                     claimant,
                                     "%s lost its lockstep connection to %s: %s"
-                                            .formatted(
-                                                    claimant.server(),
-                                                    (claimant.equals(s.primary())
-                                                                    ? s.secondary()
-                                                                    : s.primary())
-                                                            .server(),
-                                                    why))
+                                            .formatted(claimant.server(), partner.server(), why))
                             .accepted();
             case VmInput.HandOver(var primary, var secondary, var asked)
                     when primary.equals(s.primary())
