@@ -1,6 +1,5 @@
 package dev.belay.cli;
 
-import dev.belay.cli.CliCommands.Environment;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -65,7 +64,12 @@ final class Access {
     }
 
     SSLContext trust() {
-        return Trust.in(caFile.or(() -> variable("BELAY_CA_FILE").map(Path::of)));
+        try {
+            return Trust.in(caFile.or(() -> variable("BELAY_CA_FILE").map(Path::of)));
+        } catch (IllegalStateException e) {
+            throw new CliException(
+                    String.valueOf(e.getMessage()), "Specify a readable PEM file with --ca-file.");
+        }
     }
 
     /** The options by which the user got in, so that a command that is suggested has them, too. */

@@ -2,7 +2,6 @@ package dev.belay.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.cli.CliCommands.Environment;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
@@ -70,7 +69,7 @@ final class AccountCommands {
                 @Parameters(paramLabel = "<name>", description = "User name") String name,
                 @Mixin Rights rights) {
             return target.run(session -> {
-                var answer = session.client().post("/users", ArmCommands.json(rights.of(name)));
+                var answer = session.client().post("/users", rights.of(name));
                 session.print(answer, () -> invite(session, name, answer.body()));
             });
         }
@@ -82,11 +81,9 @@ final class AccountCommands {
                             "%s can use this invitation once, within 24 hours:  belay login %s %s"
                                     .formatted(name, address(user), user.path("word").asText()));
             session.out().flush();
-            session.err()
-                    .println(
-                            "Or choose 'Use an invitation code' in the web console: %s/"
-                                    .formatted(user.path("api").asText()));
-            session.err().flush();
+            session.report(
+                    "Or choose 'Use an invitation code' in the web console: %s/"
+                            .formatted(user.path("api").asText()));
         }
 
         /** The node's address, as short as it may be typed. */
@@ -171,12 +168,11 @@ final class AccountCommands {
                                 paramLabel = "<time>",
                                 description = "Lifetime, such as 12h or 30d (maximum: 366d)")
                         String time) {
-            var length = ArmCommands.duration(spec, time);
+            var length = Durations.parse(spec, time);
             return target.run(session -> {
                 var body = rights.of(name).put("forSeconds", length.toSeconds());
-                var answer = session.client().post("/tokens", ArmCommands.json(body));
-                session.print(
-                        answer, () -> session.out().println(answer.body().path("token").asText()));
+                var answer = session.client().post("/tokens", body);
+                session.printLine(answer, () -> answer.body().path("token").asText());
             });
         }
 
@@ -213,7 +209,7 @@ final class AccountCommands {
                             .change(
                                     "DELETE",
                                     path + URLEncoder.encode(name, StandardCharsets.UTF_8));
-            session.print(answer, () -> session.out().println(name + " was removed."));
+            session.printLine(answer, () -> name + " was removed.");
         });
     }
 }

@@ -1,7 +1,6 @@
 package dev.belay.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cli.CliCommands.Environment;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 

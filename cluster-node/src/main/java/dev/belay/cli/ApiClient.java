@@ -127,8 +127,8 @@ final class ApiClient implements AutoCloseable {
         return good(answer(send(method, path, Optional.empty(), ANSWER, BodyHandlers.ofString())));
     }
 
-    Answer post(String path, Content content) throws InterruptedException {
-        return send("POST", path, content);
+    Answer post(String path, JsonNode body) throws InterruptedException {
+        return send("POST", path, Content.json(body));
     }
 
     Answer send(String method, String path, Content content) throws InterruptedException {
@@ -157,7 +157,12 @@ final class ApiClient implements AutoCloseable {
     }
 
     /** The body of a request. */
-    record Content(String type, byte[] bytes) {}
+    record Content(String type, byte[] bytes) {
+        static Content json(JsonNode body) {
+            return new Content(
+                    "application/json", body.toString().getBytes(StandardCharsets.UTF_8));
+        }
+    }
 
     /** A text, and the server that it comes from. */
     record Text(String text, Optional<String> server) {}

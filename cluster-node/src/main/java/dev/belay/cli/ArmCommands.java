@@ -1,21 +1,13 @@
 package dev.belay.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.typesafe.config.ConfigException;
-import com.typesafe.config.ConfigFactory;
-import com.typesafe.config.ConfigValueFactory;
 import dev.belay.cli.ApiClient.Answer;
-import dev.belay.cli.ApiClient.Content;
-import dev.belay.cli.CliCommands.Environment;
-import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /** {@code belay disarm} and {@code belay arm}. */
@@ -54,7 +46,7 @@ final class ArmCommands {
 
         @Override
         public Integer call() {
-            var length = duration(spec, time);
+            var length = Durations.parse(spec, time);
             return target.run(session -> {
                 var body = ApiClient.MAPPER.createObjectNode();
                 body.put("forSeconds", length.toSeconds());
@@ -62,7 +54,7 @@ final class ArmCommands {
                 Optional.ofNullable(System.getProperty("user.name"))
                         .filter(name -> !name.isBlank())
                         .ifPresent(name -> body.put("by", name));
-                tell(session, session.client().post("/disarm", json(body)));
+                tell(session, session.client().post("/disarm", body));
             });
         }
     }
@@ -84,31 +76,10 @@ final class ArmCommands {
         }
     }
 
-    /** What stands behind {@code --for}. */
-    static Duration duration(CommandSpec spec, String time) {
-        try {
-            return ConfigFactory.empty()
-                    .withValue("for", ConfigValueFactory.fromAnyRef(time))
-                    .getDuration("for");
-        } catch (ConfigException e) {
-            throw new ParameterException(
-                    spec.commandLine(),
-                    "--for must be a duration such as 90s, 30m or 2h, not '%s'".formatted(time));
-        }
-    }
-
-    static Content json(JsonNode body) {
-        return new Content("application/json", body.toString().getBytes(StandardCharsets.UTF_8));
-    }
-
     private static void tell(Session session, Answer answer) {
-        session.print(
+        session.printLine(
                 answer,
-                () ->
-                        session.out()
-                                .println(
-                                        notice(answer.body())
-                                                .orElse("Armed: automatic failover is enabled.")));
+                () -> notice(answer.body()).orElse("Armed: automatic failover is enabled."));
     }
 
     /** What everybody should see while the cluster is disarmed. */

@@ -39,9 +39,4 @@ public final class CliCommands {
                 new LogoutCommand(environment),
                 new UpdateCommand(environment));
     }
-
-    /** The process's environment variables. */
-    interface Environment {
-        Optional<String> get(String name);
-    }
 }

@@ -1,7 +1,5 @@
 package dev.belay.cli;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import com.fasterxml.jackson.databind.JsonNode;
 import java.net.URI;
 import java.util.List;
@@ -92,12 +90,7 @@ public final class ClusterApi implements AutoCloseable {
      * @throws Failure if it is refused, or nobody takes it
      */
     public JsonNode post(String path, JsonNode body) {
-        return told(() ->
-                client.post(
-                                path,
-                                new ApiClient.Content(
-                                        "application/json", body.toString().getBytes(UTF_8)))
-                        .body());
+        return told(() -> client.post(path, body).body());
     }
 
     private static <T> T told(Request<T> request) {

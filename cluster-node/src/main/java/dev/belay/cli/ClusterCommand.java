@@ -2,7 +2,6 @@ package dev.belay.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.ApiClient.Answer;
-import dev.belay.cli.CliCommands.Environment;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -62,9 +61,7 @@ final class ClusterCommand {
                                                                     node, StandardCharsets.UTF_8))
                                             .orElse(""));
             var answer = await(session, start, off ? ClusterCommand::isOff : ClusterCommand::isOn);
-            session.print(
-                    answer,
-                    () -> session.out().println(outcome(answer.body(), off, elapsed(start))));
+            session.printLine(answer, () -> outcome(answer.body(), off, elapsed(start)));
         });
     }
 
@@ -85,10 +82,8 @@ final class ClusterCommand {
                             "/servers/"
                                     + URLEncoder.encode(node, StandardCharsets.UTF_8)
                                     + "/new-key");
-            session.err()
-                    .println(
-                            "Distributing the new key to the other nodes. This takes a few seconds …");
-            session.err().flush();
+            session.report(
+                    "Distributing the new key to the other nodes. This takes a few seconds …");
             while (true) {
                 var answer = session.client().get("/cluster/encryption");
                 if (!key(answer, node).equals(before)) {
@@ -137,8 +132,7 @@ final class ClusterCommand {
             }
             var now = state(answer.body());
             if (!now.equals(told)) {
-                session.err().println(now);
-                session.err().flush();
+                session.report(now);
                 told = now;
             }
             Thread.sleep(PAUSE);

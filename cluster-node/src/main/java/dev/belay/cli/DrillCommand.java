@@ -2,7 +2,6 @@ package dev.belay.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.ApiClient.Answer;
-import dev.belay.cli.CliCommands.Environment;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.concurrent.Callable;
@@ -99,7 +98,7 @@ final class DrillCommand implements Callable<Integer> {
 
     private int drill() {
         return target.run(session -> {
-            var path = ServerCommand.path(server) + "/drill";
+            var path = ApiPaths.server(server) + "/drill";
             // The server itself hears nobody meanwhile.
             if (session.client().get("/overview").body().path("node").asText().equals(server)) {
                 session.client().askAnother();
@@ -132,9 +131,7 @@ final class DrillCommand implements Callable<Integer> {
             var elapsed = Duration.ofNanos(System.nanoTime() - start);
             if (!sentence.equals(told)) {
                 told = sentence;
-                session.err()
-                        .println("%5.1f s  %s".formatted(elapsed.toMillis() / 1000.0, sentence));
-                session.err().flush();
+                session.report(elapsed, sentence);
             }
             Thread.sleep(PAUSE);
             var next = session.client().get(path);

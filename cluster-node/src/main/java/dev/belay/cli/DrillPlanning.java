@@ -21,7 +21,7 @@ final class DrillPlanning {
         body.put("at", at);
         body.put("zone", ZoneId.systemDefault().getId());
         body.put("switchOff", switchOff);
-        tell(session, session.client().post("/drills", ArmCommands.json(body)));
+        tell(session, session.client().post("/drills", body));
     }
 
     static void end(Session session) throws InterruptedException {

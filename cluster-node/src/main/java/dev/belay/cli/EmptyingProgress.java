@@ -64,7 +64,7 @@ record EmptyingProgress(
                     throw held("Server '%s' could not be fully evacuated".formatted(name), told);
                 }
                 if (!away.isEmpty() && awaited.add(away)) {
-                    tell(
+                    session.report(
                             elapsed,
                             "waiting for %s, which may be coming back"
                                     .formatted(String.join(", ", away)));
@@ -121,7 +121,7 @@ record EmptyingProgress(
 
     private boolean isAlone(String vm) throws InterruptedException {
         return session.client()
-                .find(VmCommand.path(vm))
+                .find(ApiPaths.vm(vm))
                 .map(Answer::body)
                 .filter(body -> body.path("protection").asText().equals("DEGRADED"))
                 .filter(EmptyingProgress::isForTwo)
@@ -160,18 +160,13 @@ record EmptyingProgress(
             Map<String, String> before, Map<String, String> now, Duration elapsed) {
         now.forEach((vm, why) -> {
             if (!why.equals(before.get(vm))) {
-                tell(elapsed, vm + ": " + why);
+                session.report(elapsed, vm + ": " + why);
             }
         });
         before.keySet().stream()
                 .filter(vm -> !now.containsKey(vm))
-                .forEach(vm -> tell(elapsed, vm + ": evacuated"));
+                .forEach(vm -> session.report(elapsed, vm + ": evacuated"));
         return now;
-    }
-
-    private void tell(Duration elapsed, String what) {
-        session.err().println("%5.1f s  %s".formatted(elapsed.toMillis() / 1000.0, what));
-        session.err().flush();
     }
 
     private CliException held(String what, Map<String, String> left) {

@@ -3,7 +3,6 @@ package dev.belay.cli;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.cli.CliCommands.Environment;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -105,11 +104,9 @@ final class EventsCommand implements Callable<Integer> {
                     next = after.isPresent() ? after.getAsLong() : next;
                 }
             } catch (IOException e) {
-                session.err()
-                        .println(
-                                "belay: event stream interrupted (%s); resuming from offset %d"
-                                        .formatted(e.getMessage(), next));
-                session.err().flush();
+                session.report(
+                        "belay: event stream interrupted (%s); resuming from offset %d"
+                                .formatted(e.getMessage(), next));
             }
             Thread.sleep(PAUSE);
         }

@@ -1,7 +1,6 @@
 package dev.belay.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cli.CliCommands.Environment;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
@@ -53,8 +52,8 @@ final class ImageCommand {
                                             "PUT",
                                             "%s?from=%s"
                                                     .formatted(
-                                                            path(called),
-                                                            VmCommand.encoded(path.toString()))),
+                                                            ApiPaths.image(called),
+                                                            ApiPaths.encoded(path.toString()))),
                                     StandardCharsets.UTF_8))) {
                 int told = -1;
                 for (var line = lines.readLine(); line != null; line = lines.readLine()) {
@@ -72,8 +71,7 @@ final class ImageCommand {
                     // A node repeats itself when there is nothing new.
                     if (step.path("percent").asInt() > told) {
                         told = step.path("percent").asInt();
-                        session.err().println("%s: %d%%".formatted(called, told));
-                        session.err().flush();
+                        session.report("%s: %d%%".formatted(called, told));
                     }
                 }
             }
@@ -148,21 +146,10 @@ final class ImageCommand {
             mixinStandardHelpOptions = true)
     int remove(@Parameters(paramLabel = "<name>", description = NAME) String name) {
         return target.run(session -> {
-            var answer = session.client().change("DELETE", path(name));
-            session.print(
+            var answer = session.client().change("DELETE", ApiPaths.image(name));
+            session.printLine(
                     answer,
-                    () ->
-                            session.out()
-                                    .println(
-                                            name
-                                                    + ": removed. The servers will delete their copies in a minute."));
+                    () -> name + ": removed. The servers will delete their copies in a minute.");
         });
-    }
-
-    private static String path(String name) {
-        if (name.isBlank()) {
-            throw new CliException("An image name is required.", "See: belay image list");
-        }
-        return "/images/" + VmCommand.encoded(name);
     }
 }

@@ -1,7 +1,7 @@
 package dev.belay.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cli.CliCommands.Environment;
+import dev.belay.cli.ApiClient.Content;
 import dev.belay.http.Fingerprint;
 import java.io.BufferedReader;
 import java.io.Console;
@@ -199,7 +199,7 @@ final class LoginCommand implements Callable<Integer> {
         }
         body.put("from", machine());
         try (var client = client(node, certificate)) {
-            var entry = client.logIn(ArmCommands.json(body));
+            var entry = client.logIn(Content.json(body));
             logins.keep(node, entry.word(), certificate);
             spec.commandLine()
                     .getOut()

@@ -1,7 +1,6 @@
 package dev.belay.cli;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.cli.CliCommands.Environment;
 import dev.belay.http.Fingerprint;
 import java.io.IOException;
 import java.net.URI;

@@ -1,6 +1,5 @@
 package dev.belay.cli;
 
-import dev.belay.cli.CliCommands.Environment;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -23,7 +22,7 @@ final class LogoutCommand implements Callable<Integer> {
             // Also when that node is gone, or has ended the login itself.
             target.forgetLogin();
             var answer = session.client().change("DELETE", "/session");
-            session.print(answer, () -> session.out().println("You are logged out."));
+            session.printLine(answer, () -> "You are logged out.");
         });
     }
 }

@@ -1,10 +1,7 @@
 package dev.belay.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cli.CliCommands.Environment;
 import java.io.PrintWriter;
-import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -92,13 +89,7 @@ final class OverviewCommands {
             return target.run(session -> {
                 var answer =
                         session.client()
-                                .get(
-                                        "/servers/%s/what-if"
-                                                .formatted(
-                                                        URLEncoder.encode(
-                                                                        node,
-                                                                        StandardCharsets.UTF_8)
-                                                                .replace("+", "%20")));
+                                .get("/servers/%s/what-if".formatted(ApiPaths.encoded(node)));
                 session.print(answer, () -> tell(session.out(), answer.body()));
             });
         }

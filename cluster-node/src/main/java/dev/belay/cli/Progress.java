@@ -21,7 +21,7 @@ record Progress(Session session, String name, Duration patience) {
         while (true) {
             var answer =
                     session.client()
-                            .find(VmCommand.path(name))
+                            .find(ApiPaths.vm(name))
                             .orElseThrow(() ->
                                     new CliException(
                                             "VM '%s' no longer exists.".formatted(name),
@@ -39,15 +39,13 @@ record Progress(Session session, String name, Duration patience) {
             if (isNews || elapsed.minus(toldAt).compareTo(SIGN_OF_LIFE) >= 0) {
                 told = explanation;
                 toldAt = elapsed;
-                session.err()
-                        .println(
-                                "%5.1f s  %s: %s%s"
-                                        .formatted(
-                                                elapsed.toMillis() / 1000.0,
-                                                name,
-                                                now,
-                                                isNews ? ". " + explanation : ", still waiting"));
-                session.err().flush();
+                session.report(
+                        elapsed,
+                        "%s: %s%s"
+                                .formatted(
+                                        name,
+                                        now,
+                                        isNews ? ". " + explanation : ", still waiting"));
             }
             if (elapsed.compareTo(patience) >= 0) {
                 throw new CliException(

@@ -3,9 +3,6 @@ package dev.belay.cli;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.ApiClient.Answer;
-import dev.belay.cli.CliCommands.Environment;
-import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -155,15 +152,13 @@ final class ServerCommand {
     int add() {
         return target.run(session -> {
             var answer = session.client().change("POST", "/servers");
-            session.print(
+            session.printLine(
                     answer,
                     () ->
-                            session.out()
-                                    .println(
-                                            "On the new machine, within an hour:  belay join %s %s"
-                                                    .formatted(
-                                                            answer.body().path("address").asText(),
-                                                            answer.body().path("token").asText())));
+                            "On the new machine, within an hour:  belay join %s %s"
+                                    .formatted(
+                                            answer.body().path("address").asText(),
+                                            answer.body().path("token").asText()));
         });
     }
 
@@ -175,29 +170,25 @@ final class ServerCommand {
             mixinStandardHelpOptions = true)
     int remove(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
-            var answer = session.client().change("DELETE", path(name));
-            session.print(
+            var answer = session.client().change("DELETE", ApiPaths.server(name));
+            session.printLine(
                     answer,
                     () ->
-                            session.out()
-                                    .println(
-                                            "%s was removed. Remaining cluster nodes: %s"
-                                                    .formatted(
-                                                            name,
-                                                            answer.body()
-                                                                    .path("nodes")
-                                                                    .valueStream()
-                                                                    .map(JsonNode::asText)
-                                                                    .collect(
-                                                                            Collectors.joining(
-                                                                                    ", ")))));
+                            "%s was removed. Remaining cluster nodes: %s"
+                                    .formatted(
+                                            name,
+                                            answer.body()
+                                                    .path("nodes")
+                                                    .valueStream()
+                                                    .map(JsonNode::asText)
+                                                    .collect(Collectors.joining(", "))));
         });
     }
 
     @Command(description = "Show a node's details.", mixinStandardHelpOptions = true)
     int show(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
-            var answer = session.client().get(path(name));
+            var answer = session.client().get(ApiPaths.server(name));
             session.print(answer, () -> Table.printFields(session.out(), inLines(answer.body())));
         });
     }
@@ -220,8 +211,8 @@ final class ServerCommand {
             description = "Release a server from quarantine so that it can receive VMs again.",
             mixinStandardHelpOptions = true)
     int release(@Parameters(paramLabel = "<name>", description = "Server name") String name) {
-        return target.run(
-                session -> tell(session, session.client().change("POST", path(name) + "/release")));
+        return target.run(session ->
+                tell(session, session.client().change("POST", ApiPaths.server(name) + "/release")));
     }
 
     @Command(
@@ -244,7 +235,7 @@ final class ServerCommand {
                             names = "--timeout",
                             paramLabel = "<seconds>",
                             defaultValue = "600",
-                            converter = Seconds.class,
+                            converter = Durations.Seconds.class,
                             description = "Maximum time to wait. Default: ${DEFAULT-VALUE}")
                     int timeout) {
         return target.run(session -> {
@@ -252,7 +243,7 @@ final class ServerCommand {
                     session.client()
                             .change(
                                     "POST",
-                                    path(name)
+                                    ApiPaths.server(name)
                                             + "/maintenance"
                                             + (restart ? "?restartVms=true" : ""));
             tell(
@@ -261,7 +252,7 @@ final class ServerCommand {
                             ? answer
                             : new EmptyingProgress(
                                             session,
-                                            path(name),
+                                            ApiPaths.server(name),
                                             name,
                                             restart,
                                             Duration.ofSeconds(timeout))
@@ -274,7 +265,9 @@ final class ServerCommand {
             mixinStandardHelpOptions = true)
     int activate(@Parameters(paramLabel = "<name>", description = "Server name") String name) {
         return target.run(session ->
-                tell(session, session.client().change("POST", path(name) + "/activate")));
+                tell(
+                        session,
+                        session.client().change("POST", ApiPaths.server(name) + "/activate")));
     }
 
     @Command(
@@ -296,9 +289,7 @@ final class ServerCommand {
                     boolean checked) {
         return target.run(session -> {
             var body = ApiClient.MAPPER.createObjectNode().put("confirm", checked ? name : "");
-            tell(
-                    session,
-                    session.client().post(path(name) + "/confirm-off", ArmCommands.json(body)));
+            tell(session, session.client().post(ApiPaths.server(name) + "/confirm-off", body));
         });
     }
 
@@ -310,7 +301,7 @@ final class ServerCommand {
             mixinStandardHelpOptions = true)
     int readmit(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
-            tell(session, session.client().change("POST", path(name) + "/readmit"));
+            tell(session, session.client().change("POST", ApiPaths.server(name) + "/readmit"));
             if (!session.json()) {
                 session.out().println("Now start the node. It will catch up automatically.");
             }
@@ -319,16 +310,14 @@ final class ServerCommand {
 
     private static void tell(Session session, Answer answer) {
         var body = answer.body();
-        session.print(
+        session.printLine(
                 answer,
                 () ->
-                        session.out()
-                                .println(
-                                        "%s: %s. %s"
-                                                .formatted(
-                                                        body.path("name").asText(),
-                                                        body.path("state").asText(),
-                                                        body.path("explanation").asText())));
+                        "%s: %s. %s"
+                                .formatted(
+                                        body.path("name").asText(),
+                                        body.path("state").asText(),
+                                        body.path("explanation").asText()));
         if (!session.json()) {
             if (body.path("needed").asBoolean() && !body.path("maintenance").isNull()) {
                 session.out()
@@ -348,12 +337,5 @@ final class ServerCommand {
                         "WARNING: %s has no redundancy, because no other server can host its secondary or mirror right now."
                                 .formatted(vm.asText()))
                 .toList();
-    }
-
-    static String path(String name) {
-        if (name.isBlank()) {
-            throw new CliException("A server name is required.", "See: belay server list");
-        }
-        return "/servers/" + URLEncoder.encode(name, StandardCharsets.UTF_8).replace("+", "%20");
     }
 }

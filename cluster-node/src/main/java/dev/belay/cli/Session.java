@@ -1,6 +1,8 @@
 package dev.belay.cli;
 
 import java.io.PrintWriter;
+import java.time.Duration;
+import java.util.function.Supplier;
 
 /** A run of a command: the API that it asks, and where it prints. */
 record Session(ApiClient client, boolean json, PrintWriter out, PrintWriter err) {
@@ -10,8 +12,7 @@ record Session(ApiClient client, boolean json, PrintWriter out, PrintWriter err)
     /** Prints the answer itself with {@code --json}, {@code readable} otherwise. */
     void print(ApiClient.Answer answer, Runnable readable) {
         if (!answer.current()) {
-            err.println(NOT_CURRENT);
-            err.flush();
+            report(NOT_CURRENT);
         }
         if (json) {
             out.println(answer.text());
@@ -19,5 +20,20 @@ record Session(ApiClient client, boolean json, PrintWriter out, PrintWriter err)
             readable.run();
         }
         out.flush();
+    }
+
+    /** Like {@link #print}, for one readable line. */
+    void printLine(ApiClient.Answer answer, Supplier<String> line) {
+        print(answer, () -> out.println(line.get()));
+    }
+
+    /** Prints a line on stderr at once. */
+    void report(String line) {
+        err.println(line);
+        err.flush();
+    }
+
+    void report(Duration elapsed, String line) {
+        report("%5.1f s  %s".formatted(elapsed.toMillis() / 1000.0, line));
     }
 }

@@ -1,8 +1,6 @@
 package dev.belay.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.belay.cli.CliCommands.Environment;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.URI;
@@ -219,8 +217,7 @@ final class Target {
         var file = Path.of(home, name, "lab.json");
         var found = new ArrayList<URI>();
         try {
-            for (JsonNode node :
-                    new ObjectMapper().readTree(Files.readString(file)).path("nodes")) {
+            for (JsonNode node : ApiClient.MAPPER.readTree(Files.readString(file)).path("nodes")) {
                 var address = node.path("api").asText();
                 if (!address.isEmpty()) {
                     found.add(uri(address.contains("://") ? address : "http://" + address));

@@ -30,16 +30,16 @@ public final class Trust {
 
     /**
      * @param file a PEM file; empty: whom the system trusts, as the JDK has a list of its own
+     * @throws IllegalStateException if the certificates cannot be loaded
      */
     static SSLContext in(Optional<Path> file) {
         var chosen = file.or(Trust::ofTheSystem);
         try {
             return chosen.isPresent() ? context(chosen.get()) : SSLContext.getDefault();
         } catch (GeneralSecurityException | IOException e) {
-            throw new CliException(
+            throw new IllegalStateException(
                     "Cannot load trusted certificates from %s: %s"
-                            .formatted(chosen.map(Path::toString).orElse("the JDK"), e),
-                    "Specify a readable PEM file with --ca-file.");
+                            .formatted(chosen.map(Path::toString).orElse("the JDK"), e));
         }
     }
 

@@ -2,7 +2,6 @@ package dev.belay.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.ApiClient.Answer;
-import dev.belay.cli.CliCommands.Environment;
 import dev.belay.cluster.Build;
 import dev.belay.installed.InstalledVersions;
 import dev.belay.installed.InstalledVersions.Installed;
@@ -44,7 +43,7 @@ final class UpdateCommand implements Callable<Integer> {
             names = "--timeout",
             paramLabel = "<seconds>",
             defaultValue = "600",
-            converter = Seconds.class,
+            converter = Durations.Seconds.class,
             description =
                     "Maximum time to wait for all VMs to be protected again. Default: ${DEFAULT-VALUE}")
     private int timeout;
@@ -85,12 +84,8 @@ final class UpdateCommand implements Callable<Integer> {
         return target.run(session -> {
             if (instead.finish) {
                 var answer = session.client().change("POST", VERSIONS + "/finish");
-                session.print(
-                        answer,
-                        () ->
-                                session.out()
-                                        .println(
-                                                "The update is final. Nodes can no longer be rolled back."));
+                session.printLine(
+                        answer, () -> "The update is final. Nodes can no longer be rolled back.");
             } else if (instead.back) {
                 goBack(session);
             } else {
@@ -213,9 +208,7 @@ final class UpdateCommand implements Callable<Integer> {
         }
         if (answer.isPresent()) {
             var seen = answer.get();
-            session.print(
-                    seen,
-                    () -> session.out().println(howFar(seen.body(), release(), Instant.now())));
+            session.printLine(seen, () -> howFar(seen.body(), release(), Instant.now()));
         }
     }
 

@@ -157,7 +157,6 @@ record UpdateProgress(
     }
 
     private void tell(String what) {
-        session.err().println("%5.1f s  %s".formatted(elapsed().toMillis() / 1000.0, what));
-        session.err().flush();
+        session.report(elapsed(), what);
     }
 }

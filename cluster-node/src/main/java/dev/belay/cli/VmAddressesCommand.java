@@ -22,7 +22,7 @@ final class VmAddressesCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         return vm.target.run(session -> {
-            var answer = session.client().get(VmCommand.path(name) + "/addresses");
+            var answer = session.client().get(ApiPaths.vm(name) + "/addresses");
             session.print(
                     answer,
                     () -> Table.print(session.out(), answer.body(), "bridge", "mac", "addresses"));

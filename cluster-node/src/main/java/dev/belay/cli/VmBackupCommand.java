@@ -1,6 +1,7 @@
 package dev.belay.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.cli.ApiClient.Content;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
@@ -150,7 +151,7 @@ final class VmBackupCommand implements Callable<Integer> {
         body.put("to", to).put("zone", ZoneId.systemDefault().getId());
         keep.ifPresent(number -> body.put("keep", number));
         at.ifPresent(time -> body.put("at", time));
-        var answer = session.client().send("PUT", planPath(), ArmCommands.json(body));
+        var answer = session.client().send("PUT", planPath(), Content.json(body));
         session.print(
                 answer,
                 () ->
@@ -175,17 +176,15 @@ final class VmBackupCommand implements Callable<Integer> {
     }
 
     private void end(Session session) throws InterruptedException {
-        session.print(
+        session.printLine(
                 session.client().change("DELETE", planPath()),
                 () ->
-                        session.out()
-                                .println(
-                                        "Scheduled backups of %s are off. Existing backups are kept."
-                                                .formatted(name)));
+                        "Scheduled backups of %s are off. Existing backups are kept."
+                                .formatted(name));
     }
 
     private String planPath() {
-        return VmCommand.path(name) + "/backup/plan";
+        return ApiPaths.vm(name) + "/backup/plan";
     }
 
     private int saveNow() {
@@ -193,11 +192,11 @@ final class VmBackupCommand implements Callable<Integer> {
             var path =
                     "%s/backup?to=%s%s"
                             .formatted(
-                                    VmCommand.path(name),
-                                    VmCommand.encoded(to),
+                                    ApiPaths.vm(name),
+                                    ApiPaths.encoded(to),
                                     keep.map(number -> "&keep=" + number).orElse("")
                                             + series.map(text ->
-                                                            "&series=" + VmCommand.encoded(text))
+                                                            "&series=" + ApiPaths.encoded(text))
                                                     .orElse("")
                                             + (acceptMount ? "&acceptMount=true" : ""));
             try (var lines =
@@ -234,8 +233,7 @@ final class VmBackupCommand implements Callable<Integer> {
             // A node repeats itself when there is nothing new.
             if (line.path("percent").asInt() > told) {
                 told = line.path("percent").asInt();
-                session.err().println("%s: %d%%".formatted(name, told));
-                session.err().flush();
+                session.report("%s: %d%%".formatted(name, told));
             }
         } else if (session.json()) {
             session.out().println(text);

@@ -1,7 +1,5 @@
 package dev.belay.cli;
 
-import static dev.belay.cli.VmCommand.path;
-
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.ApiClient.Answer;
 import dev.belay.cli.ApiClient.Content;
@@ -87,8 +85,8 @@ final class VmChangeCommand implements Callable<Integer> {
                             : session.client()
                                     .send(
                                             "PATCH",
-                                            path(name.orElseThrow()),
-                                            ArmCommands.json(fields));
+                                            ApiPaths.vm(name.orElseThrow()),
+                                            Content.json(fields));
             VmCommand.warn(session, answer.body());
             VmCommand.tell(session, answer);
         });
@@ -110,6 +108,6 @@ final class VmChangeCommand implements Callable<Integer> {
     }
 
     private Answer whole(Session session, Content content) throws InterruptedException {
-        return session.client().send("PUT", name.map(VmCommand::path).orElse("/vms"), content);
+        return session.client().send("PUT", name.map(ApiPaths::vm).orElse("/vms"), content);
     }
 }

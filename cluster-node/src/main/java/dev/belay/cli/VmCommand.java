@@ -3,10 +3,7 @@ package dev.belay.cli;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.ApiClient.Answer;
 import dev.belay.cli.ApiClient.Content;
-import dev.belay.cli.CliCommands.Environment;
 import java.io.IOException;
-import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -100,7 +97,7 @@ final class VmCommand {
         @Option(
                 names = "--timeout",
                 paramLabel = "<seconds>",
-                converter = Seconds.class,
+                converter = Durations.Seconds.class,
                 description =
                         "Maximum time to wait. Default: "
                                 + USUAL
@@ -229,9 +226,9 @@ final class VmCommand {
                     "?start="
                             + !noStart
                             + (ifMissing ? "&ifMissing=true" : "")
-                            + (disks.equals("new") ? "" : "&disks=" + encoded(disks))
-                            + other.map(vm -> "&of=" + encoded(vm)).orElse("");
-            var answer = session.client().post("/vms" + query, content(source.file));
+                            + (disks.equals("new") ? "" : "&disks=" + ApiPaths.encoded(disks))
+                            + other.map(vm -> "&of=" + ApiPaths.encoded(vm)).orElse("");
+            var answer = session.client().send("POST", "/vms" + query, content(source.file));
             var vms =
                     answer.body().isArray()
                             ? answer.body().valueStream().toList()
@@ -302,7 +299,7 @@ final class VmCommand {
     @Command(description = "Show a VM's details.", mixinStandardHelpOptions = true)
     int show(@Parameters(paramLabel = "<name>", description = NAME) String name) {
         return target.run(session -> {
-            var answer = session.client().get(path(name));
+            var answer = session.client().get(ApiPaths.vm(name));
             session.print(
                     answer,
                     () -> Table.printFields(session.out(), VmFields.readable(answer.body())));
@@ -314,7 +311,7 @@ final class VmCommand {
         return target.run(session ->
                 which.each(
                         session,
-                        name -> session.client().change("POST", path(name) + "/start"),
+                        name -> session.client().change("POST", ApiPaths.vm(name) + "/start"),
                         (name, answer) ->
                                 tell(session, waiting.until(RUNS, session, name, answer))));
     }
@@ -330,7 +327,9 @@ final class VmCommand {
         return target.run(session ->
                 which.each(
                         session,
-                        name -> session.client().change("POST", path(name) + "/stop?kill=" + kill),
+                        name ->
+                                session.client()
+                                        .change("POST", ApiPaths.vm(name) + "/stop?kill=" + kill),
                         (name, answer) ->
                                 tell(session, waiting.untilStopped(session, name, answer))));
     }
@@ -349,7 +348,9 @@ final class VmCommand {
                                 session,
                                 name,
                                 session.client()
-                                        .change("POST", path(name) + "/reboot?kill=" + kill))));
+                                        .change(
+                                                "POST",
+                                                ApiPaths.vm(name) + "/reboot?kill=" + kill))));
     }
 
     @Command(
@@ -373,7 +374,7 @@ final class VmCommand {
                     session.client()
                             .change(
                                     "POST",
-                                    path(name)
+                                    ApiPaths.vm(name)
                                             + "/protect?level="
                                             + level.name().toLowerCase(Locale.ROOT));
             tell(session, waiting.until(level.reached, session, name, answer));
@@ -388,8 +389,8 @@ final class VmCommand {
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Mixin Waiting waiting) {
         return target.run(session -> {
-            var from = session.client().find(path(name)).map(VmCommand::primary);
-            var answer = session.client().change("POST", path(name) + "/switchover");
+            var from = session.client().find(ApiPaths.vm(name)).map(VmCommand::primary);
+            var answer = session.client().change("POST", ApiPaths.vm(name) + "/switchover");
             // The node that answers may not have read yet what was decided.
             Predicate<Answer> moved = now -> !from.equals(Optional.of(primary(now)));
             tell(session, waiting.until(MOVED, moved, session, name, answer));
@@ -407,7 +408,11 @@ final class VmCommand {
             @Parameters(paramLabel = "<server>", description = "Target server") String server,
             @Mixin Waiting waiting) {
         return target.run(session -> {
-            var asked = session.client().change("POST", path(name) + "/move?to=" + encoded(server));
+            var asked =
+                    session.client()
+                            .change(
+                                    "POST",
+                                    ApiPaths.vm(name) + "/move?to=" + ApiPaths.encoded(server));
             Predicate<Answer> isOver =
                     now -> now.body().path("movingTo").isNull() || primary(now).equals(server);
             var answer = waiting.until(MOVED, isOver, session, name, asked);
@@ -437,8 +442,7 @@ final class VmCommand {
                     String file) {
         var medium = ApiClient.MAPPER.createObjectNode().put("image", file);
         return target.run(session -> {
-            var answer =
-                    session.client().send("PUT", drivePath(name, drive), ArmCommands.json(medium));
+            var answer = session.client().send("PUT", drivePath(name, drive), Content.json(medium));
             warn(session, answer.body());
             tell(session, answer);
         });
@@ -458,7 +462,7 @@ final class VmCommand {
     }
 
     private static String drivePath(String name, String drive) {
-        return path(name) + "/cdroms/" + encoded(drive);
+        return ApiPaths.vm(name) + "/cdroms/" + ApiPaths.encoded(drive);
     }
 
     private static String primary(Answer answer) {
@@ -478,15 +482,15 @@ final class VmCommand {
         return target.run(session -> {
             var mirrored =
                     session.client()
-                            .find(path(name))
+                            .find(ApiPaths.vm(name))
                             .filter(vm ->
                                     vm.body()
                                             .path("disks")
                                             .valueStream()
                                             .anyMatch(VmCommand::isMirrored));
-            var answer = session.client().change("DELETE", path(name) + "?force=" + force);
+            var answer = session.client().change("DELETE", ApiPaths.vm(name) + "?force=" + force);
             if (isGone(answer)) {
-                session.print(answer, () -> session.out().println(name + ": deleted."));
+                session.printLine(answer, () -> name + ": deleted.");
             } else {
                 tell(session, answer);
             }
@@ -526,7 +530,7 @@ final class VmCommand {
                 ConsoleText.print(
                         session,
                         name,
-                        session.client().text(path(name) + "/console?lines=" + lines)));
+                        session.client().text(ApiPaths.vm(name) + "/console?lines=" + lines)));
     }
 
     @Command(
@@ -534,13 +538,13 @@ final class VmCommand {
             mixinStandardHelpOptions = true)
     int failovers(@Parameters(paramLabel = "<name>", description = NAME) String name) {
         return target.run(session -> {
-            var answer = session.client().get(path(name) + "/failovers");
+            var answer = session.client().get(ApiPaths.vm(name) + "/failovers");
             // A VM that never ran has had no failover, but there is a reason why it does not run.
             var failing =
                     session.json()
                             ? Optional.<Answer>empty()
                             : session.client()
-                                    .find(path(name))
+                                    .find(ApiPaths.vm(name))
                                     .filter(vm -> vm.body().path("failures").asInt() > 0);
             session.print(
                     answer,
@@ -552,7 +556,7 @@ final class VmCommand {
     }
 
     static void tell(Session session, Answer answer) {
-        session.print(answer, () -> session.out().println(line(answer.body())));
+        session.printLine(answer, () -> line(answer.body()));
     }
 
     private static String line(JsonNode vm) {
@@ -581,17 +585,6 @@ final class VmCommand {
                                                         .asText()));
             }
         }
-    }
-
-    static String path(String name) {
-        if (name.isBlank()) {
-            throw new CliException("A VM name is required.", "See: belay vm list");
-        }
-        return "/vms/" + encoded(name);
-    }
-
-    static String encoded(String text) {
-        return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
     }
 
     static Content content(String file) throws IOException {

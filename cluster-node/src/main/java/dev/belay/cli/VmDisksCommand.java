@@ -134,8 +134,8 @@ final class VmDisksCommand implements Callable<Integer> {
                                     "DELETE",
                                     "/disks?server=%s&path=%s"
                                             .formatted(
-                                                    VmCommand.encoded(server),
-                                                    VmCommand.encoded(path)));
+                                                    ApiPaths.encoded(server),
+                                                    ApiPaths.encoded(path)));
             removed.add(gone.body());
             if (!session.json()) {
                 session.out().println("Removed %s on %s.".formatted(path, server));

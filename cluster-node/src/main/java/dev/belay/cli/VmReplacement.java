@@ -13,11 +13,10 @@ record VmReplacement(Session session, String name) {
     }
 
     Answer with(Creation creation) throws InterruptedException {
-        session.err().println("Powering off and replacing %s.".formatted(name));
-        session.err().flush();
-        session.client().change("DELETE", VmCommand.path(name) + "?force=true");
+        session.report("Powering off and replacing %s.".formatted(name));
+        session.client().change("DELETE", ApiPaths.vm(name) + "?force=true");
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (session.client().find(VmCommand.path(name)).isPresent()) {
+        while (session.client().find(ApiPaths.vm(name)).isPresent()) {
             if (System.nanoTime() > deadline) {
                 throw new CliException(
                         "The VM '%s' is still being deleted, so the backup was not restored."

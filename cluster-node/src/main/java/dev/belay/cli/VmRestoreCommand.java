@@ -90,7 +90,7 @@ final class VmRestoreCommand implements Callable<Integer> {
         var existing =
                 name.isBlank()
                         ? Optional.<Answer>empty()
-                        : session.client().find(VmCommand.path(name));
+                        : session.client().find(ApiPaths.vm(name));
         if (existing.isPresent() && !replace) {
             throw nameTaken(name);
         }
@@ -160,7 +160,7 @@ final class VmRestoreCommand implements Callable<Integer> {
     private Answer create(Session session, String path, ObjectNode spec)
             throws InterruptedException {
         try {
-            return session.client().post(path, ArmCommands.json(spec));
+            return session.client().post(path, spec);
         } catch (CliException e) {
             if (e.code().equals("name-taken")) {
                 throw nameTaken(spec.path("name").asText());

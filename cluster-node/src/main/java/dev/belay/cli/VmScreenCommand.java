@@ -42,7 +42,7 @@ final class VmScreenCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         return vm.target.run(session -> {
-            var path = VmCommand.path(name) + "/screen";
+            var path = ApiPaths.vm(name) + "/screen";
             // Whoever has no screen hears so now, and not from a viewer.
             GuestTalk.hold(
                     session.client(),
@@ -78,8 +78,7 @@ final class VmScreenCommand implements Callable<Integer> {
             GuestTalk.hold(
                     session.client(), path, viewer.getInputStream(), viewer.getOutputStream());
         } catch (IOException | CliException e) {
-            session.err().println("VNC connection failed: " + e.getMessage());
-            session.err().flush();
+            session.report("VNC connection failed: " + e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

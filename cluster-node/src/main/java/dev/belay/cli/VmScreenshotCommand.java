@@ -32,7 +32,7 @@ final class VmScreenshotCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         return vm.target.run(session -> {
-            var png = session.client().bytes(VmCommand.path(name) + "/screenshot");
+            var png = session.client().bytes(ApiPaths.vm(name) + "/screenshot");
             try {
                 Files.write(file, png);
             } catch (IOException e) {

@@ -32,11 +32,9 @@ final class VmTerminalCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         return vm.target.run(session -> {
-            session.err()
-                    .println(
-                            "Attaching to the serial console of %s. Press Ctrl-] to detach."
-                                    .formatted(name));
-            session.err().flush();
+            session.report(
+                    "Attaching to the serial console of %s. Press Ctrl-] to detach."
+                            .formatted(name));
             var before = terminal("-g").strip();
             if (!before.isEmpty()) {
                 terminal("raw", "-echo");
@@ -46,7 +44,7 @@ final class VmTerminalCommand implements Callable<Integer> {
                 why =
                         GuestTalk.hold(
                                 session.client(),
-                                VmCommand.path(name) + "/console/stream",
+                                ApiPaths.vm(name) + "/console/stream",
                                 new Typed(System.in),
                                 System.out);
             } finally {
