@@ -81,14 +81,14 @@ final class VmChangeCommand implements Callable<Integer> {
         return vm.target.run(session -> {
             var answer =
                     file.isPresent()
-                            ? whole(session, VmCommand.content(file.get()))
+                            ? whole(session, SpecFile.read(file.get()))
                             : session.client()
                                     .send(
                                             "PATCH",
                                             ApiPaths.vm(name.orElseThrow()),
                                             Content.json(fields));
-            VmCommand.warn(session, answer.body());
-            VmCommand.tell(session, answer);
+            VmOutput.warn(session, answer.body());
+            VmOutput.tell(session, answer);
         });
     }
 

@@ -3,18 +3,12 @@ package dev.belay.cli;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.ApiClient.Answer;
 import dev.belay.cli.ApiClient.Content;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.ITypeConverter;
@@ -44,18 +38,13 @@ final class VmCommand {
     private static final String DRIVE =
             "Drive name, as listed under 'cdroms' in the VM specification";
 
-    /** The states in which the guest runs, whether or not a second server has the VM yet. */
-    static final Set<String> RUNS = Set.of("Running", "Raising", "Lockstep", "GoingSolo");
-
-    private static final Set<String> STOPPED = Set.of("Stopped");
-
     /**
      * The states that end a switchover. Whether a second server has the VM again is not waited for.
      */
     private static final Set<String> MOVED =
             Set.of("Running", "Raising", "Lockstep", "Stopped", "Stopping");
 
-    enum Wished {
+    enum Level {
         // A VM that is stopped or stopping gets no further: its level counts from its next start.
         RESTART(Set.of("Running", "Stopped", "Stopping")),
         COMPONENT(Set.of("Running", "Stopped", "Stopping")),
@@ -63,13 +52,13 @@ final class VmCommand {
 
         private final Set<String> reached;
 
-        Wished(Set<String> reached) {
+        Level(Set<String> reached) {
             this.reached = reached;
         }
 
-        static final class Word implements ITypeConverter<Wished> {
+        static final class Converter implements ITypeConverter<Level> {
             @Override
-            public Wished convert(String word) {
+            public Level convert(String word) {
                 return Arrays.stream(values())
                         .filter(level -> level.name().equalsIgnoreCase(word))
                         .findFirst()
@@ -87,62 +76,6 @@ final class VmCommand {
         target = new Target(environment);
     }
 
-    /** Whether to wait for the wished state, and how long. */
-    static final class Waiting {
-        private static final int USUAL = 120;
-
-        @Option(names = "--wait", description = "Wait for completion and print progress to stderr")
-        boolean wait;
-
-        @Option(
-                names = "--timeout",
-                paramLabel = "<seconds>",
-                converter = Durations.Seconds.class,
-                description =
-                        "Maximum time to wait. Default: "
-                                + USUAL
-                                + ", extended to cover the guest's shutdown timeout when stopping")
-        @Nullable Integer seconds;
-
-        /**
-         * Waits until the VM is stopped. If the user set no limit, that is as long as the guest may
-         * take, and a while for it to be killed.
-         */
-        Answer untilStopped(Session session, String name, Answer answer)
-                throws InterruptedException {
-            return afterShutdown(STOPPED, session, name, answer);
-        }
-
-        Answer afterShutdown(Set<String> states, Session session, String name, Answer answer)
-                throws InterruptedException {
-            if (seconds == null) {
-                seconds = Math.max(USUAL, answer.body().path("shutdownSeconds").asInt() + 30);
-            }
-            return until(states, session, name, answer);
-        }
-
-        Answer until(Set<String> states, Session session, String name, Answer answer)
-                throws InterruptedException {
-            return until(states, _ -> true, session, name, answer);
-        }
-
-        private Answer until(
-                Set<String> states,
-                Predicate<Answer> also,
-                Session session,
-                String name,
-                Answer answer)
-                throws InterruptedException {
-            return wait
-                    ? new Progress(
-                                    session,
-                                    name,
-                                    Duration.ofSeconds(seconds == null ? USUAL : seconds))
-                            .until(states, also)
-                    : answer;
-        }
-    }
-
     /** Takes only epochs, as a file's name behind the option would be taken for its value. */
     static final class OldEpoch implements ITypeConverter<String> {
         @Override
@@ -154,26 +87,6 @@ final class VmCommand {
                     "must be an epoch such as e7, not '%s'. Put -f before a file name"
                             .formatted(word));
         }
-    }
-
-    /**
-     * The file with a specification. It may stand without {@code -f}, as people leave that away.
-     */
-    static final class Source {
-        @Option(
-                names = {"-f", "--file"},
-                paramLabel = "<file>",
-                description = "VM specification. Use '-' for stdin")
-        void option(String named) {
-            file = named;
-        }
-
-        @Parameters(arity = "0..1", paramLabel = "<file>", description = "Same as --file")
-        void word(String named) {
-            file = named;
-        }
-
-        String file = "";
     }
 
     @Command(
@@ -197,7 +110,7 @@ final class VmCommand {
             },
             mixinStandardHelpOptions = true)
     int create(
-            @ArgGroup(multiplicity = "1") Source source,
+            @ArgGroup(multiplicity = "1") SpecFile source,
             @Option(names = "--no-start", description = "Do not start the VM") boolean noStart,
             @Option(
                             names = "--with-old-disks",
@@ -220,7 +133,7 @@ final class VmCommand {
                             description =
                                     "Succeed without changes if the VM already exists with this specification")
                     boolean ifMissing,
-            @Mixin Waiting waiting) {
+            @Mixin WaitOptions waiting) {
         return target.run(session -> {
             var query =
                     "?start="
@@ -228,14 +141,14 @@ final class VmCommand {
                             + (ifMissing ? "&ifMissing=true" : "")
                             + (disks.equals("new") ? "" : "&disks=" + ApiPaths.encoded(disks))
                             + other.map(vm -> "&of=" + ApiPaths.encoded(vm)).orElse("");
-            var answer = session.client().send("POST", "/vms" + query, content(source.file));
+            var answer = session.client().send("POST", "/vms" + query, SpecFile.read(source.file));
             var vms =
                     answer.body().isArray()
                             ? answer.body().valueStream().toList()
                             : List.of(answer.body());
-            vms.forEach(vm -> warn(session, vm));
+            vms.forEach(vm -> VmOutput.warn(session, vm));
             if (!answer.body().isArray()) {
-                tell(session, created(answer.body(), waiting, noStart, session, answer));
+                VmOutput.tell(session, created(answer.body(), waiting, noStart, session, answer));
                 return;
             }
             var reached = ApiClient.MAPPER.createArrayNode();
@@ -245,14 +158,8 @@ final class VmCommand {
             }
             session.print(
                     new Answer(answer.status(), reached.toString(), reached, answer.current()),
-                    () -> reached.forEach(vm -> session.out().println(line(vm))));
+                    () -> reached.forEach(vm -> session.out().println(VmOutput.line(vm))));
         });
-    }
-
-    static void warn(Session session, JsonNode vm) {
-        vm.path("warnings")
-                .forEach(warning -> session.err().println("WARNING: " + warning.asText()));
-        session.err().flush();
     }
 
     /**
@@ -260,39 +167,21 @@ final class VmCommand {
      * may have stopped that one.
      */
     private static Answer created(
-            JsonNode vm, Waiting waiting, boolean noStart, Session session, Answer answer)
+            JsonNode vm, WaitOptions waiting, boolean noStart, Session session, Answer answer)
             throws InterruptedException {
         boolean stopped = noStart || vm.path("desired").asText().equals("STOPPED");
-        return waiting.until(stopped ? STOPPED : RUNS, session, vm.path("name").asText(), answer);
+        return waiting.until(
+                stopped ? WaitOptions.STOPPED : WaitOptions.RUNS,
+                session,
+                vm.path("name").asText(),
+                answer);
     }
 
     @Command(description = "List all VMs.", mixinStandardHelpOptions = true)
     int list() {
         return target.run(session -> {
             var answer = session.client().get("/vms");
-            session.print(
-                    answer,
-                    () -> {
-                        if (answer.body().isEmpty()) {
-                            session.out()
-                                    .println(
-                                            "There are no VMs yet. To create one: belay vm create -f <file>");
-                            return;
-                        }
-                        Table.print(
-                                session.out(),
-                                VmFields.withTurns(answer.body()),
-                                "name",
-                                "level",
-                                "desired",
-                                "state",
-                                "protection",
-                                "primary",
-                                "secondary",
-                                "address",
-                                "failovers");
-                        tellTroubles(session, answer.body());
-                    });
+            session.print(answer, () -> VmOutput.printList(session, answer.body()));
         });
     }
 
@@ -302,18 +191,20 @@ final class VmCommand {
             var answer = session.client().get(ApiPaths.vm(name));
             session.print(
                     answer,
-                    () -> Table.printFields(session.out(), VmFields.readable(answer.body())));
+                    () -> Table.printFields(session.out(), VmOutput.readable(answer.body())));
         });
     }
 
     @Command(description = "Start a VM.", mixinStandardHelpOptions = true)
-    int start(@Mixin WhichVms which, @Mixin Waiting waiting) {
+    int start(@Mixin WhichVms which, @Mixin WaitOptions waiting) {
         return target.run(session ->
                 which.each(
                         session,
                         name -> session.client().change("POST", ApiPaths.vm(name) + "/start"),
                         (name, answer) ->
-                                tell(session, waiting.until(RUNS, session, name, answer))));
+                                VmOutput.tell(
+                                        session,
+                                        waiting.until(WaitOptions.RUNS, session, name, answer))));
     }
 
     @Command(description = "Shut down a VM.", mixinStandardHelpOptions = true)
@@ -323,7 +214,7 @@ final class VmCommand {
                             names = "--kill",
                             description = "Power off immediately, without a guest shutdown")
                     boolean kill,
-            @Mixin Waiting waiting) {
+            @Mixin WaitOptions waiting) {
         return target.run(session ->
                 which.each(
                         session,
@@ -331,7 +222,8 @@ final class VmCommand {
                                 session.client()
                                         .change("POST", ApiPaths.vm(name) + "/stop?kill=" + kill),
                         (name, answer) ->
-                                tell(session, waiting.untilStopped(session, name, answer))));
+                                VmOutput.tell(
+                                        session, waiting.untilStopped(session, name, answer))));
     }
 
     @Command(description = "Shut down a VM and start it again.", mixinStandardHelpOptions = true)
@@ -339,12 +231,12 @@ final class VmCommand {
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Option(names = "--kill", description = "Hard reset, without a guest shutdown")
                     boolean kill,
-            @Mixin Waiting waiting) {
+            @Mixin WaitOptions waiting) {
         return target.run(session ->
-                tell(
+                VmOutput.tell(
                         session,
                         waiting.afterShutdown(
-                                RUNS,
+                                WaitOptions.RUNS,
                                 session,
                                 name,
                                 session.client()
@@ -365,10 +257,10 @@ final class VmCommand {
                             names = "--level",
                             required = true,
                             paramLabel = "<level>",
-                            converter = Wished.Word.class,
+                            converter = Level.Converter.class,
                             description = "restart, component or system")
-                    Wished level,
-            @Mixin Waiting waiting) {
+                    Level level,
+            @Mixin WaitOptions waiting) {
         return target.run(session -> {
             var answer =
                     session.client()
@@ -377,7 +269,7 @@ final class VmCommand {
                                     ApiPaths.vm(name)
                                             + "/protect?level="
                                             + level.name().toLowerCase(Locale.ROOT));
-            tell(session, waiting.until(level.reached, session, name, answer));
+            VmOutput.tell(session, waiting.until(level.reached, session, name, answer));
         });
     }
 
@@ -387,13 +279,13 @@ final class VmCommand {
             mixinStandardHelpOptions = true)
     int switchover(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
-            @Mixin Waiting waiting) {
+            @Mixin WaitOptions waiting) {
         return target.run(session -> {
             var from = session.client().find(ApiPaths.vm(name)).map(VmCommand::primary);
             var answer = session.client().change("POST", ApiPaths.vm(name) + "/switchover");
             // The node that answers may not have read yet what was decided.
             Predicate<Answer> moved = now -> !from.equals(Optional.of(primary(now)));
-            tell(session, waiting.until(MOVED, moved, session, name, answer));
+            VmOutput.tell(session, waiting.until(MOVED, moved, session, name, answer));
         });
     }
 
@@ -406,7 +298,7 @@ final class VmCommand {
     int move(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Parameters(paramLabel = "<server>", description = "Target server") String server,
-            @Mixin Waiting waiting) {
+            @Mixin WaitOptions waiting) {
         return target.run(session -> {
             var asked =
                     session.client()
@@ -422,7 +314,7 @@ final class VmCommand {
                                 .formatted(name, answer.body().path("explanation").asText()),
                         "For details: belay events " + name);
             }
-            tell(session, answer);
+            VmOutput.tell(session, answer);
         });
     }
 
@@ -443,8 +335,8 @@ final class VmCommand {
         var medium = ApiClient.MAPPER.createObjectNode().put("image", file);
         return target.run(session -> {
             var answer = session.client().send("PUT", drivePath(name, drive), Content.json(medium));
-            warn(session, answer.body());
-            tell(session, answer);
+            VmOutput.warn(session, answer.body());
+            VmOutput.tell(session, answer);
         });
     }
 
@@ -458,7 +350,7 @@ final class VmCommand {
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Parameters(paramLabel = "<drive>", description = DRIVE) String drive) {
         return target.run(session ->
-                tell(session, session.client().change("DELETE", drivePath(name, drive))));
+                VmOutput.tell(session, session.client().change("DELETE", drivePath(name, drive))));
     }
 
     private static String drivePath(String name, String drive) {
@@ -492,7 +384,7 @@ final class VmCommand {
             if (isGone(answer)) {
                 session.printLine(answer, () -> name + ": deleted.");
             } else {
-                tell(session, answer);
+                VmOutput.tell(session, answer);
             }
             if (mirrored.isPresent()) {
                 session.err()
@@ -550,58 +442,8 @@ final class VmCommand {
                     answer,
                     () -> {
                         Timeline.print(session.out(), name, answer.body());
-                        failing.ifPresent(vm -> session.out().println(line(vm.body())));
+                        failing.ifPresent(vm -> session.out().println(VmOutput.line(vm.body())));
                     });
         });
-    }
-
-    static void tell(Session session, Answer answer) {
-        session.printLine(answer, () -> line(answer.body()));
-    }
-
-    private static String line(JsonNode vm) {
-        var state = vm.path("state").asText();
-        return "%s: %s. %s%s"
-                .formatted(
-                        vm.path("name").asText(),
-                        state,
-                        vm.path("explanation").asText(),
-                        state.equals("Raising") ? " The sync continues in the background." : "");
-    }
-
-    /** Adds a line for each VM that is not well, and for each of which only old news are known. */
-    private static void tellTroubles(Session session, JsonNode vms) {
-        for (var vm : vms) {
-            boolean isOld = vm.path("current").isBoolean() && !vm.path("current").asBoolean();
-            boolean isUnwell =
-                    vm.path("desired").asText().equals("RUNNING") && vm.path("trouble").isTextual();
-            if (isOld || isUnwell) {
-                session.out()
-                        .println(
-                                "%s: %s"
-                                        .formatted(
-                                                vm.path("name").asText(),
-                                                vm.path(isOld ? "explanation" : "trouble")
-                                                        .asText()));
-            }
-        }
-    }
-
-    static Content content(String file) throws IOException {
-        // JSON is YAML too; only its errors are told better when it is read as JSON.
-        var type = file.endsWith(".json") ? "application/json" : "application/yaml";
-        if (file.equals("-")) {
-            return new Content(type, System.in.readAllBytes());
-        }
-        try {
-            return new Content(type, Files.readAllBytes(Path.of(file)));
-        } catch (NoSuchFileException e) {
-            throw new CliException(
-                    "File not found: " + file + ".", "For the file format: belay vm create --help");
-        } catch (IOException e) {
-            throw new CliException(
-                    "Cannot read %s: %s.".formatted(file, e.getMessage()),
-                    "Pass a VM specification file. For the format: belay vm create --help");
-        }
     }
 }

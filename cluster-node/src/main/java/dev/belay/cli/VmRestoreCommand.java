@@ -69,7 +69,7 @@ final class VmRestoreCommand implements Callable<Integer> {
                     "Do not start the VM, for example to avoid an IP address conflict with the original")
     private boolean noStart;
 
-    @Mixin private final VmCommand.Waiting waiting = new VmCommand.Waiting();
+    @Mixin private final WaitOptions waiting = new WaitOptions();
 
     @Override
     public Integer call() {
@@ -111,15 +111,15 @@ final class VmRestoreCommand implements Callable<Integer> {
             answer = create(session, path, spec);
         }
         session.err().println("Created %s from the backup %s.".formatted(name, backup.path()));
-        VmCommand.warn(session, answer.body());
+        VmOutput.warn(session, answer.body());
         if (noStart) {
             session.err()
                     .println(
                             "Keep the backup until %s has started, because its disks are copied on first start."
                                     .formatted(name));
         }
-        VmCommand.tell(
-                session, noStart ? answer : waiting.until(VmCommand.RUNS, session, name, answer));
+        VmOutput.tell(
+                session, noStart ? answer : waiting.until(WaitOptions.RUNS, session, name, answer));
     }
 
     /** On a share of several clusters, the backups of different VMs have similar names. */
