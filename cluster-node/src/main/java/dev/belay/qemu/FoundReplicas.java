@@ -108,7 +108,7 @@ final class FoundReplicas {
         Thread.ofVirtual()
                 .name("adopt " + replica.right())
                 .start(() -> {
-                    replica.adopt(ADOPT_LIMIT);
+                    replica.connections().adopt(ADOPT_LIMIT);
                     half.filter(pair -> pair.state().stage() == PairState.Stage.RAISING)
                             .ifPresent(this::endRaise);
                     half.filter(PairHalf::isBorrowing).ifPresent(this::goOnBorrowing);

@@ -77,7 +77,7 @@ public final class QemuHypervisor implements AutoCloseable {
     public void close() {
         logs.close();
         pairs.close();
-        shared.replicas().all().forEach(Replica::release);
+        shared.replicas().all().forEach(replica -> replica.connections().release());
         shared.replicas().forgetAll();
     }
 

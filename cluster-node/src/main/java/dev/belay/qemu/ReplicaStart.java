@@ -370,7 +370,11 @@ final class ReplicaStart {
         Waiting.both(
                 () -> {
                     startUnderLeash(Role.STORAGE, QemuCommand.storage(settings, files));
-                    qmp.set(connect("The storage daemon", Role.STORAGE, replica::connectStorage));
+                    qmp.set(
+                            connect(
+                                    "The storage daemon",
+                                    Role.STORAGE,
+                                    replica.connections()::connectStorage));
                 },
                 () -> prepare.files(spec, right.epoch()));
         checkAborted.run();
@@ -387,7 +391,7 @@ final class ReplicaStart {
         SeedMedium.write(replica);
         log.info("{} is starting with command line {}", replica.right(), command);
         startUnderLeash(Role.QEMU, command);
-        return connect("QEMU", Role.QEMU, replica::connectQemu);
+        return connect("QEMU", Role.QEMU, replica.connections()::connectQemu);
     }
 
     /** The leash receives every lease grant from the outset, however long the launch takes. */

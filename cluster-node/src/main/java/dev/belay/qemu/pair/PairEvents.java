@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.PairPurpose;
 import dev.belay.qemu.host.Waiting;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.PairListener;
 import java.time.Duration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
  * What QEMU says of this half, and whose fault an I/O error is: the pair's, or that of a disk on
  * this server.
  */
-public final class PairEvents implements Replica.PairListener {
+public final class PairEvents implements PairListener {
     private static final Logger log = LoggerFactory.getLogger(PairEvents.class);
 
     private final PairHalf half;

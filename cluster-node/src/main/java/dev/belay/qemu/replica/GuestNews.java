@@ -1,7 +1,6 @@
 package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.qemu.replica.Replica.PairListener;
 import dev.belay.replica.ReplicaEvent;
 import java.nio.file.Path;
 import java.util.Optional;

@@ -7,11 +7,8 @@ import dev.belay.qemu.network.GuestCards;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
-import dev.belay.qemu.qmp.QmpListener;
-import dev.belay.qemu.qmp.QmpTap;
 import dev.belay.qemu.replica.Manifest.Phase;
 import dev.belay.qemu.replica.ReplicaFiles.Role;
-import dev.belay.replica.HypervisorException;
 import dev.belay.replica.PairRole;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.ReplicaStatus;
@@ -39,16 +36,14 @@ import org.slf4j.LoggerFactory;
  */
 public final class Replica {
     private static final Logger log = LoggerFactory.getLogger(Replica.class);
-    private static final Duration COMMAND_LIMIT = Duration.ofSeconds(5);
-    private static final Duration RECONNECT_LIMIT = Duration.ofSeconds(5);
-    private static final long RECONNECT_PAUSE_MILLIS = 1_000;
-    private static final long TOGETHER_MILLIS = 100;
+    static final Duration COMMAND_LIMIT = Duration.ofSeconds(5);
 
     private final ReplicaFiles files;
     private final Remains remains;
     private final AtomicReference<Phase> phase;
     private final ReplicaLeashes leashes;
     private final ReplicaEnd end;
+    private final ReplicaQmp connections;
     private final GuestNews news;
     private final StandStill standStill;
     private final GuestSleep sleep;
@@ -60,14 +55,9 @@ public final class Replica {
     private final AtomicBoolean quiet = new AtomicBoolean();
     private volatile Manifest manifest;
 
-    /** This process has let go of it: it lives on, and this object hears no more of it. */
-    private volatile boolean released;
-
     private volatile boolean expectsGuest;
     private volatile PairRole pairRole = new PairRole.Alone();
     private volatile @Nullable PairListener pair;
-    private volatile @Nullable QmpClient qmp;
-    private volatile @Nullable QmpClient storageQmp;
 
     public Replica(
             Manifest manifest,
@@ -84,7 +74,7 @@ public final class Replica {
                         this::tryAgain,
                         this::quit,
                         this::fileOf,
-                        () -> isRunning() && !released,
+                        () -> isRunning() && !isReleased(),
                         this::standsForDisk,
                         observer);
         this.standStill = new StandStill(this::qmp, this::giveUp, news::standsForDisk);
@@ -93,6 +83,7 @@ public final class Replica {
         this.remains = remains;
         this.leashes = new ReplicaLeashes(this);
         this.end = new ReplicaEnd(this, remains, news, observer);
+        this.connections = new ReplicaQmp(this, end, news, clock);
     }
 
     /** The replica ended, and nothing of it is left but its taps and its folder. */
@@ -154,35 +145,6 @@ public final class Replica {
                 pairRole);
     }
 
-    /** Hears what concerns the pair of a replica that is in one. */
-    public interface PairListener {
-        void onEvent(String name, JsonNode data);
-
-        /** Whether an I/O error is the pair's, and so no failure of a disk here. */
-        boolean takesIoError();
-
-        /** Likewise for an I/O error that came while no process of the node watched. */
-        boolean takesFoundIoError();
-
-        /** Whether another server runs the same guest. */
-        boolean isInLockstep();
-
-        /** Whether clients hear this one of the two. */
-        boolean isHeard();
-
-        /** Whether the guest uses another server's disks. */
-        boolean isBorrowing();
-
-        /** Whether a guest that stands still for a disk may be let go on. */
-        boolean letsGoOn();
-
-        /**
-         * Returns when nothing for the pair is done with the replica's files any more; fails when
-         * that takes too long.
-         */
-        void awaitOver();
-    }
-
     /**
      * Waits until nothing for a pair uses the replica's files any more: call it before they are
      * cleared away or replaced.
@@ -199,7 +161,7 @@ public final class Replica {
      * continues the guest itself.
      */
     private synchronized void tryAgain() {
-        var client = qmp;
+        var client = qmp();
         var listener = pair;
         if (client != null && (listener == null || listener.letsGoOn())) {
             log.warn("{} is retrying failed disk I/O", right());
@@ -212,9 +174,9 @@ public final class Replica {
     }
 
     /** Stops a guest that is alone: it would go on, and hear that nothing can be read. */
-    private synchronized void holdGuest() {
-        var client = qmp;
-        if (client != null && pair == null && !released) {
+    synchronized void holdGuest() {
+        var client = qmp();
+        if (client != null && pair == null && !isReleased()) {
             client.execute("stop", COMMAND_LIMIT);
         }
     }
@@ -245,11 +207,7 @@ public final class Replica {
     public void leaveDisks() throws IOException {
         var daemon = manifest.storage();
         record(manifest.withoutStorage());
-        var client = storageQmp;
-        if (client != null) {
-            storageQmp = null;
-            client.close();
-        }
+        connections.closeStorage();
         daemon.ifPresent(leashed -> leashed.program().kill());
     }
 
@@ -291,59 +249,30 @@ public final class Replica {
     /** Notes that the replica has ended. Returns false if its guest's CPUs have never run. */
     boolean toEnded() {
         boolean ran = phase.getAndSet(Phase.ENDED) == Phase.RUNNING;
-        var client = qmp;
+        var client = qmp();
         if (client != null) {
             client.close();
         }
         return ran;
     }
 
+    /** Returns its connections to QEMU and the storage daemon. */
+    public ReplicaQmp connections() {
+        return connections;
+    }
+
     public @Nullable QmpClient qmp() {
-        return qmp;
+        return connections.qmp();
     }
 
     /** Fails when its storage daemon does not answer. */
     public QmpClient storageQmp() {
-        var client = storageQmp;
-        if (client == null || !client.isOpen()) {
-            throw new HypervisorException(
-                    "The storage daemon for " + right() + " is not responding.", true);
-        }
-        return client;
+        return connections.storageQmp();
     }
 
     /** From here on the end of the replica is noticed. */
     public void watchMain() {
         end.watch();
-    }
-
-    /** Connects to QEMU and notices its end from here on. */
-    public QmpClient connectQemu(Duration patience) {
-        watchMain();
-        var client =
-                Waiting.reply(
-                        QmpClient.connect(
-                                files.qmp(Role.QEMU),
-                                patience,
-                                new QemuListener(),
-                                QmpTap.fromEnvironment(right().vm() + "-" + right().epoch())));
-        qmp = client;
-        clock.keep();
-        return client;
-    }
-
-    /** Connects to the storage daemon; when it is lost, all disks are. */
-    public QmpClient connectStorage(Duration patience) {
-        var client =
-                Waiting.reply(
-                        QmpClient.connect(
-                                files.qmp(Role.STORAGE),
-                                patience,
-                                new StorageListener(),
-                                QmpTap.fromEnvironment(
-                                        right().vm() + "-" + right().epoch() + "-disks")));
-        storageQmp = client;
-        return client;
     }
 
     /** Finds out what happened while no process of the node watched. */
@@ -385,7 +314,7 @@ public final class Replica {
 
     /** The state of the guest in QEMU's words; empty: QEMU does not answer. Blocks. */
     Optional<String> guestStatus() {
-        var client = qmp;
+        var client = qmp();
         try {
             return Optional.ofNullable(client)
                     .map(open -> Waiting.reply(open.execute("query-status", COMMAND_LIMIT)))
@@ -395,22 +324,8 @@ public final class Replica {
         }
     }
 
-    /** The file of a disk as the storage daemon has it open. Blocks. */
     private Optional<Path> fileOf(int disk) {
-        var client = storageQmp;
-        if (client == null || !client.isOpen()) {
-            return Optional.empty();
-        }
-        try {
-            return Waiting.reply(client.execute("query-named-block-nodes", COMMAND_LIMIT))
-                    .valueStream()
-                    .filter(node -> node.path("node-name").asText().equals("file" + disk))
-                    .map(node -> Path.of(node.path("file").asText()))
-                    .findFirst();
-        } catch (QmpException e) {
-            log.debug("{} did not report the path of disk {}", right(), disk, e);
-            return Optional.empty();
-        }
+        return connections.fileOf(disk);
     }
 
     /** How long its guest may take to switch itself off. */
@@ -447,7 +362,7 @@ public final class Replica {
 
     /** Asks the guest once to power off. */
     void powerDown() {
-        var client = qmp;
+        var client = qmp();
         if (client != null) {
             client.execute("system_powerdown", COMMAND_LIMIT)
                     .exceptionally(e -> {
@@ -459,7 +374,7 @@ public final class Replica {
 
     /** Ends a QEMU whose guest is off: it stands until it is told to. */
     private void quit() {
-        var client = qmp;
+        var client = qmp();
         if (client != null) {
             client.execute("quit", COMMAND_LIMIT);
         }
@@ -491,121 +406,21 @@ public final class Replica {
         return end.await(limit);
     }
 
-    private boolean isStorageGone() {
-        return manifest.storage().filter(leashed -> !leashed.program().isAlive()).isPresent();
-    }
-
     boolean isMainAlive() {
         return main().map(leashed -> leashed.program().isAlive()).orElse(false);
     }
 
-    /** Tries to connect until QEMU answers or is gone. Its leash holds it meanwhile. */
-    void reconnect() {
-        while (!released && !end.isBegun() && isMainAlive()) {
-            var client = isHolder() ? storageQmp : qmp;
-            if (client != null && client.isOpen()) {
-                return;
-            }
-            log.warn("{} is running but not responding on QMP; reconnecting", right());
-            try {
-                // One that stood when this process of the node came up was never connected to.
-                if (storageQmp == null) {
-                    meetStorage(RECONNECT_LIMIT);
-                }
-                if (!manifest.isHolder()) {
-                    catchUp(connectQemu(RECONNECT_LIMIT));
-                }
-            } catch (QmpException e) {
-                log.error("{} is not responding on QMP: {}", right(), e.getMessage());
-            }
-            if (!Waiting.millis(RECONNECT_PAUSE_MILLIS)) {
-                return;
-            }
-        }
-        if (!isMainAlive()) {
-            end.soon();
-        }
-    }
-
-    /** Takes over a replica that a new process of the node has found alive. */
-    public void adopt(Duration patience) {
-        try {
-            meetStorage(patience);
-            if (manifest.isHolder()) {
-                watchMain();
-            } else {
-                catchUp(connectQemu(patience));
-            }
-        } catch (QmpException e) {
-            log.error("{} is still running but not responding: {}", right(), e.getMessage());
-            watchMain();
-            Thread.ofVirtual().name("reconnect-" + right().vm()).start(this::reconnect);
-        }
-    }
-
-    private void meetStorage(Duration patience) {
-        if (!manifest.isHolder() && isStorageGone()) {
-            news.allDisksFailed("the storage daemon has exited");
-        } else if (manifest.storage().isPresent()) {
-            connectStorage(patience);
-        }
-    }
-
-    /**
-     * Lets go of the replica as it is: it lives on, and a later process of the node may adopt it.
-     */
-    public void release() {
-        released = true;
-        for (var client : new QmpClient[] {qmp, storageQmp}) {
-            if (client != null) {
-                client.close();
-            }
-        }
-    }
-
     boolean isReleased() {
-        return released;
+        return connections.isReleased();
     }
 
-    private final class QemuListener implements QmpListener {
-        @Override
-        public void onEvent(String name, JsonNode data) {
-            news.onEvent(name, data);
-            standStill.onEvent(name);
-            if (name.equals("SUSPEND")) {
-                sleep.wake();
-            }
-            clock.onEvent(name, System.nanoTime());
-            pauses.onEvent(name);
+    void onQemuEvent(String name, JsonNode data) {
+        news.onEvent(name, data);
+        standStill.onEvent(name);
+        if (name.equals("SUSPEND")) {
+            sleep.wake();
         }
-
-        @Override
-        public void onClose(String why) {
-            end.soon();
-        }
-    }
-
-    /** Notices the end of the storage daemon: an idle guest would not miss its disks for long. */
-    private final class StorageListener implements QmpListener {
-        @Override
-        public void onEvent(String name, JsonNode data) {
-            log.debug("{} disks: {} {}", right(), name, data);
-        }
-
-        @Override
-        public void onClose(String why) {
-            if (!isHolder() && manifest.storage().isPresent()) {
-                Thread.ofVirtual().start(() -> lost(why));
-            }
-        }
-
-        private void lost(String why) {
-            holdGuest();
-            // When all end together, the end of QEMU is the news.
-            if (!Waiting.millis(TOGETHER_MILLIS) || released || !isMainAlive() || end.isBegun()) {
-                return;
-            }
-            news.allDisksFailed("the storage daemon has exited (" + why + ")");
-        }
+        clock.onEvent(name, System.nanoTime());
+        pauses.onEvent(name);
     }
 }

@@ -104,7 +104,7 @@ final class ReplicaEnd {
         var end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(DYING_MILLIS);
         while (replica.isMainAlive()) {
             if (System.nanoTime() > end) {
-                replica.reconnect();
+                replica.connections().reconnect();
                 return;
             }
             if (replica.isReleased() || !Waiting.millis(1)) {

@@ -72,7 +72,7 @@ class GivenUpTest {
                         is("internal-error", 4));
         try (var server = new ScriptedQmpServer(found.files().qmp(Role.QEMU), script)) {
             var replica = found.replica(idle.pid());
-            replica.adopt(PATIENCE);
+            replica.connections().adopt(PATIENCE);
             assertThat(server.played()).succeedsWithin(PATIENCE);
             assertEnded(replica, idle.toHandle());
         }
@@ -96,7 +96,7 @@ class GivenUpTest {
                     .atMost(PATIENCE)
                     .until(() -> qemu.qmp().status().equals("internal-error"));
             var replica = found.replica(qemu.process().pid());
-            replica.adopt(PATIENCE);
+            replica.connections().adopt(PATIENCE);
             assertEnded(replica, qemu.process());
         }
     }

@@ -39,7 +39,7 @@ class GuestClockTest {
 
     @AfterEach
     void end() throws IOException {
-        replica.release();
+        replica.connections().release();
         agent.close();
         idle.destroyForcibly();
     }

@@ -60,7 +60,7 @@ class PausedAsItsPairEndedTest {
                                     new ServerName("bravo"),
                                     new Incarnation(1))),
                     ending);
-            replica.adopt(PATIENCE);
+            replica.connections().adopt(PATIENCE);
             assertThat(ending.heard.await(PATIENCE.toSeconds(), TimeUnit.SECONDS)).isTrue();
 
             replica.becomes(new PairRole.Alone(), null);
@@ -73,7 +73,7 @@ class PausedAsItsPairEndedTest {
     }
 
     /** Takes whatever comes, and is about to be over. */
-    private static final class Ending implements Replica.PairListener {
+    private static final class Ending implements PairListener {
         private final CountDownLatch heard = new CountDownLatch(1);
 
         @Override

@@ -43,7 +43,7 @@ class QuietGuestTest {
 
     @AfterEach
     void end() throws IOException {
-        replica.release();
+        replica.connections().release();
         agent.close();
         idle.destroyForcibly();
     }
