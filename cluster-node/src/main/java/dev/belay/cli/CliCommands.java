@@ -17,13 +17,13 @@ public final class CliCommands {
      * Lets a command line, with the commands that it has by now, say in few words what is wrong.
      */
     public static CommandLine plainErrors(CommandLine line) {
-        return line.setParameterExceptionHandler(new WrongWords());
+        return line.setParameterExceptionHandler(new UsageErrorHandler());
     }
 
     static List<Object> all(Environment environment) {
         return List.of(
-                new OverviewCommands.StatusCommand(environment),
-                new OverviewCommands.WhatIfCommand(environment),
+                new StatusCommands.StatusCommand(environment),
+                new StatusCommands.WhatIfCommand(environment),
                 new DrillCommand(environment),
                 new VmCommand(environment),
                 new ImageCommand(environment),

@@ -69,7 +69,7 @@ final class DrillCommand implements Callable<Integer> {
         if (!every.isEmpty() || !at.isEmpty()) {
             return plan();
         }
-        return server.isEmpty() ? target.run(DrillPlanning::show) : drill();
+        return server.isEmpty() ? target.run(DrillSchedule::show) : drill();
     }
 
     private int plan() {
@@ -89,9 +89,9 @@ final class DrillCommand implements Callable<Integer> {
         }
         return target.run(session -> {
             if (every.equals("month")) {
-                DrillPlanning.plan(session, at, switchOff);
+                DrillSchedule.plan(session, at, switchOff);
             } else {
-                DrillPlanning.end(session);
+                DrillSchedule.end(session);
             }
         });
     }
@@ -166,6 +166,6 @@ final class DrillCommand implements Callable<Integer> {
     }
 
     private static String inWords(JsonNode fate) {
-        return fate.isNull() ? "stopped or deleted" : OverviewCommands.WhatIfCommand.outcome(fate);
+        return fate.isNull() ? "stopped or deleted" : StatusCommands.WhatIfCommand.outcome(fate);
     }
 }

@@ -250,7 +250,7 @@ final class ServerCommand {
                     session,
                     noWait
                             ? answer
-                            : new EmptyingProgress(
+                            : new EvacuationProgress(
                                             session,
                                             ApiPaths.server(name),
                                             name,

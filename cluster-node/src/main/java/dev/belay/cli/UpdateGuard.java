@@ -108,7 +108,7 @@ record UpdateGuard(Session session) {
 
     private static boolean isMissing(JsonNode node) {
         return !node.path("reachable").asBoolean()
-                || EmptyingProgress.AWAY.contains(node.path("state").asText());
+                || EvacuationProgress.AWAY.contains(node.path("state").asText());
     }
 
     /** What still looks for its second server gets some seconds to find one, or to find none. */
@@ -127,7 +127,7 @@ record UpdateGuard(Session session) {
                                         + vm.path("name").asText());
                     });
             if (find(vms, UpdateGuard::isLooking).isEmpty()
-                    || System.nanoTime() - start >= EmptyingProgress.SEARCH.toNanos()) {
+                    || System.nanoTime() - start >= EvacuationProgress.SEARCH.toNanos()) {
                 return;
             }
             Thread.sleep(PAUSE);
@@ -137,7 +137,7 @@ record UpdateGuard(Session session) {
     private static boolean isLooking(JsonNode vm) {
         return vm.path("state").asText().equals("Running")
                 && vm.path("protection").asText().equals("DEGRADED")
-                && EmptyingProgress.isForTwo(vm);
+                && EvacuationProgress.isForTwo(vm);
     }
 
     private static Optional<JsonNode> find(List<JsonNode> vms, Predicate<JsonNode> condition) {

@@ -107,7 +107,7 @@ record UpdateProgress(
                 if (isCovered(vm)) {
                     if (lacking.remove(name)) {
                         tell(
-                                EmptyingProgress.isForTwo(vm)
+                                EvacuationProgress.isForTwo(vm)
                                         ? name + " is back in sync"
                                         : name + " is protected again");
                     }

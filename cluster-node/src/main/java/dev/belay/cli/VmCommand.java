@@ -196,7 +196,7 @@ final class VmCommand {
     }
 
     @Command(description = "Start a VM.", mixinStandardHelpOptions = true)
-    int start(@Mixin WhichVms which, @Mixin WaitOptions waiting) {
+    int start(@Mixin VmSelection which, @Mixin WaitOptions waiting) {
         return target.run(session ->
                 which.each(
                         session,
@@ -209,7 +209,7 @@ final class VmCommand {
 
     @Command(description = "Shut down a VM.", mixinStandardHelpOptions = true)
     int stop(
-            @Mixin WhichVms which,
+            @Mixin VmSelection which,
             @Option(
                             names = "--kill",
                             description = "Power off immediately, without a guest shutdown")
@@ -419,7 +419,7 @@ final class VmCommand {
                             description = "Maximum number of lines. Default: ${DEFAULT-VALUE}")
                     int lines) {
         return target.run(session ->
-                ConsoleText.print(
+                ConsoleLog.print(
                         session,
                         name,
                         session.client().text(ApiPaths.vm(name) + "/console?lines=" + lines)));
@@ -441,7 +441,7 @@ final class VmCommand {
             session.print(
                     answer,
                     () -> {
-                        Timeline.print(session.out(), name, answer.body());
+                        FailoverTimeline.print(session.out(), name, answer.body());
                         failing.ifPresent(vm -> session.out().println(VmOutput.line(vm.body())));
                     });
         });

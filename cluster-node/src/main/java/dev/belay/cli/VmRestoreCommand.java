@@ -104,7 +104,7 @@ final class VmRestoreCommand implements Callable<Integer> {
         if (existing.isPresent()) {
             create(session, "/vms?dryRun=true", spec);
             if (backup.manifest().isEmpty()) {
-                TrialRead.of(backup, session.err());
+                ImageReadCheck.of(backup, session.err());
             }
             answer = new VmReplacement(session, name).with(() -> create(session, path, spec));
         } else {

@@ -44,7 +44,7 @@ final class VmScreenCommand implements Callable<Integer> {
         return vm.target.run(session -> {
             var path = ApiPaths.vm(name) + "/screen";
             // Whoever has no screen hears so now, and not from a viewer.
-            GuestTalk.hold(
+            ConsoleRelay.hold(
                     session.client(),
                     path,
                     new ByteArrayInputStream(new byte[0]),
@@ -75,7 +75,7 @@ final class VmScreenCommand implements Callable<Integer> {
 
     private static void show(Session session, String path, Socket viewer) {
         try (viewer) {
-            GuestTalk.hold(
+            ConsoleRelay.hold(
                     session.client(), path, viewer.getInputStream(), viewer.getOutputStream());
         } catch (IOException | CliException e) {
             session.report("VNC connection failed: " + e.getMessage());

@@ -42,7 +42,7 @@ final class VmTerminalCommand implements Callable<Integer> {
             String why;
             try {
                 why =
-                        GuestTalk.hold(
+                        ConsoleRelay.hold(
                                 session.client(),
                                 ApiPaths.vm(name) + "/console/stream",
                                 new Typed(System.in),

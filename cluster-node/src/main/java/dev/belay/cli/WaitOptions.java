@@ -54,7 +54,10 @@ final class WaitOptions {
             Set<String> states, Predicate<Answer> also, Session session, String name, Answer answer)
             throws InterruptedException {
         return wait
-                ? new Progress(session, name, Duration.ofSeconds(seconds == null ? USUAL : seconds))
+                ? new VmProgress(
+                                session,
+                                name,
+                                Duration.ofSeconds(seconds == null ? USUAL : seconds))
                         .until(states, also)
                 : answer;
     }

@@ -9,8 +9,8 @@ import java.nio.file.Path;
  * Decompresses a backup's images without storing them. This finds some damage where there are no
  * checksums.
  */
-final class TrialRead {
-    private TrialRead() {}
+final class ImageReadCheck {
+    private ImageReadCheck() {}
 
     /** Fails if an image cannot be read; only warns on a machine without qemu-img. */
     static void of(BackupDirectory backup, PrintWriter err) throws InterruptedException {

@@ -6,8 +6,8 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 
 /** A VM's failovers, one line for each step: when, where, what, and how long it took. */
-final class Timeline {
-    private Timeline() {}
+final class FailoverTimeline {
+    private FailoverTimeline() {}
 
     static void print(PrintWriter out, String vm, JsonNode failovers) {
         if (failovers.isEmpty()) {

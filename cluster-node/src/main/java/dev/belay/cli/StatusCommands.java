@@ -11,8 +11,8 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** {@code belay status} and {@code belay what-if}: what the page says, for a terminal. */
-final class OverviewCommands {
-    private OverviewCommands() {}
+final class StatusCommands {
+    private StatusCommands() {}
 
     @Command(
             name = "status",

@@ -8,7 +8,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The VMs that a command is for. */
-final class WhichVms {
+final class VmSelection {
     @Parameters(paramLabel = "<name>", arity = "0..*", description = "VM names")
     private List<String> names = List.of();
 

@@ -7,7 +7,7 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /** Watches a VM until it is in a wished state, and tells each change on stderr. */
-record Progress(Session session, String name, Duration patience) {
+record VmProgress(Session session, String name, Duration patience) {
     private static final Duration PAUSE = Duration.ofMillis(250);
     private static final Duration SIGN_OF_LIFE = Duration.ofSeconds(10);
 

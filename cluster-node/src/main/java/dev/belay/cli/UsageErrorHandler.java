@@ -12,7 +12,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
  * Says in a line or two what is wrong with a command, and which command does what was meant. People
  * who come from another product type the words of that.
  */
-final class WrongWords implements IParameterExceptionHandler {
+final class UsageErrorHandler implements IParameterExceptionHandler {
     /**
      * @param words what people try
      * @param how the command that does it; or a sentence, where no single one does

@@ -6,8 +6,8 @@ import java.io.PrintWriter;
 import java.time.ZoneId;
 
 /** What {@code belay drill} says without a server: about the drills that Belay begins by itself. */
-final class DrillPlanning {
-    private DrillPlanning() {}
+final class DrillSchedule {
+    private DrillSchedule() {}
 
     static void show(Session session) throws InterruptedException {
         tell(session, session.client().get("/drills"));

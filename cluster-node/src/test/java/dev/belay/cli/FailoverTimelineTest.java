@@ -9,7 +9,7 @@ import java.io.StringWriter;
 import org.junit.jupiter.api.Test;
 
 /** Where a failover went, as its first line tells it. */
-class TimelineTest {
+class FailoverTimelineTest {
     private static String printed(String to, String totalMs) throws JsonProcessingException {
         var failover =
                 """
@@ -19,7 +19,7 @@ class TimelineTest {
                         .formatted(to, totalMs);
         var text = new StringWriter();
         try (var out = new PrintWriter(text)) {
-            Timeline.print(out, "web", new ObjectMapper().readTree(failover));
+            FailoverTimeline.print(out, "web", new ObjectMapper().readTree(failover));
         }
         return text.toString();
     }

@@ -11,13 +11,13 @@ import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /** Brings a guest's bytes to a stream, and those of another stream to the guest. */
-final class GuestTalk implements WebSocket.Listener {
+final class ConsoleRelay implements WebSocket.Listener {
     private static final int MOST_AT_ONCE = 16 * 1024;
 
     private final OutputStream fromGuest;
     private final CompletableFuture<String> over = new CompletableFuture<>();
 
-    private GuestTalk(OutputStream fromGuest) {
+    private ConsoleRelay(OutputStream fromGuest) {
         this.fromGuest = fromGuest;
     }
 
@@ -29,7 +29,7 @@ final class GuestTalk implements WebSocket.Listener {
      */
     static String hold(ApiClient client, String path, InputStream toGuest, OutputStream fromGuest)
             throws InterruptedException {
-        var talk = new GuestTalk(fromGuest);
+        var talk = new ConsoleRelay(fromGuest);
         var socket = client.talk(path, talk);
         Thread.ofVirtual().name("to-guest").start(() -> talk.send(toGuest, socket));
         try {

@@ -17,7 +17,7 @@ import java.util.stream.Collectors;
  *
  * @param restart whether it was also ordered that VMs be restarted
  */
-record EmptyingProgress(
+record EvacuationProgress(
         Session session, String path, String name, boolean restart, Duration patience) {
     private static final Duration PAUSE = Duration.ofMillis(250);
     static final Set<String> AWAY = Set.of("unreachable", "fencing", "fenced", "frozen");
@@ -124,7 +124,7 @@ record EmptyingProgress(
                 .find(ApiPaths.vm(vm))
                 .map(Answer::body)
                 .filter(body -> body.path("protection").asText().equals("DEGRADED"))
-                .filter(EmptyingProgress::isForTwo)
+                .filter(EvacuationProgress::isForTwo)
                 .isPresent();
     }
 

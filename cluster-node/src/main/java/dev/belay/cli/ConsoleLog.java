@@ -3,8 +3,8 @@ package dev.belay.cli;
 import dev.belay.cli.ApiClient.Text;
 
 /** {@code belay vm logs}. */
-final class ConsoleText {
-    private ConsoleText() {}
+final class ConsoleLog {
+    private ConsoleLog() {}
 
     static void print(Session session, String vm, Text console) throws InterruptedException {
         if (session.json()) {
