@@ -3,8 +3,9 @@ package dev.belay.cli;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStream;
+import java.io.InputStreamReader;
 import java.net.ConnectException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -207,12 +208,8 @@ final class ApiClient implements AutoCloseable {
                 "Check whether a proxy is blocking WebSockets.");
     }
 
-    /** An endless answer; the caller closes it. */
-    InputStream stream(String path) throws IOException, InterruptedException {
-        return stream("GET", path);
-    }
-
-    InputStream stream(String method, String path) throws IOException, InterruptedException {
+    /** Opens an endless answer; the caller closes it. */
+    BufferedReader lines(String method, String path) throws IOException, InterruptedException {
         var response = send(method, path, Optional.empty(), ENDLESS, BodyHandlers.ofInputStream());
         if (response.statusCode() != 200) {
             try (var body = response.body()) {
@@ -223,7 +220,7 @@ final class ApiClient implements AutoCloseable {
                                 true));
             }
         }
-        return response.body();
+        return new BufferedReader(new InputStreamReader(response.body(), StandardCharsets.UTF_8));
     }
 
     private <T> HttpResponse<T> send(

@@ -3,9 +3,7 @@ package dev.belay.cli;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStreamReader;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -94,11 +92,7 @@ final class EventsCommand implements Callable<Integer> {
         long next = from;
         while (true) {
             try (var lines =
-                    new BufferedReader(
-                            new InputStreamReader(
-                                    session.client().stream(
-                                            "/events/stream?from=" + next + onlyOf()),
-                                    StandardCharsets.UTF_8))) {
+                    session.client().lines("GET", "/events/stream?from=" + next + onlyOf())) {
                 for (var line = lines.readLine(); line != null; line = lines.readLine()) {
                     var after = take(session, line);
                     next = after.isPresent() ? after.getAsLong() : next;

@@ -1,9 +1,6 @@
 package dev.belay.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import java.io.BufferedReader;
-import java.io.InputStreamReader;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -45,51 +42,18 @@ final class ImageCommand {
         var path = Path.of(file).toAbsolutePath().normalize();
         var called = name.orElseGet(() -> proposal(path));
         return target.run(session -> {
-            try (var lines =
-                    new BufferedReader(
-                            new InputStreamReader(
-                                    session.client().stream(
-                                            "PUT",
-                                            "%s?from=%s"
-                                                    .formatted(
-                                                            ApiPaths.image(called),
-                                                            ApiPaths.encoded(path.toString()))),
-                                    StandardCharsets.UTF_8))) {
-                int told = -1;
-                for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-                    var step = ApiClient.MAPPER.readTree(line);
-                    if (step.has("error")) {
-                        throw new CliException("Import failed: " + step.path("error").asText(), "");
-                    }
-                    if (step.path("done").asBoolean()) {
-                        if (step.has("warning")) {
-                            session.err().println("WARNING: " + step.path("warning").asText());
-                        }
-                        tell(session, step, line);
-                        return;
-                    }
-                    // A node repeats itself when there is nothing new.
-                    if (step.path("percent").asInt() > told) {
-                        told = step.path("percent").asInt();
-                        session.report("%s: %d%%".formatted(called, told));
-                    }
-                }
-            }
-            throw new CliException(
-                    "Lost the connection to the server that was importing the image.",
-                    "Check belay image list, and retry if the image is missing.");
+            var request = ApiPaths.image(called) + "?from=" + ApiPaths.encoded(path.toString());
+            var done =
+                    session.follow("PUT", request, called, "WARNING: ", "Import failed: ")
+                            .orElseThrow(() ->
+                                    new CliException(
+                                            "Lost the connection to the server that was importing the image.",
+                                            "Check belay image list, and retry if the image is missing."));
+            var result =
+                    "%s was imported on server %s and will be replicated to the other servers. To check progress: belay image list"
+                            .formatted(done.name(), done.server());
+            session.out().println(session.json() ? done.text() : result);
         });
-    }
-
-    private static void tell(Session session, JsonNode done, String text) {
-        session.out()
-                .println(
-                        session.json()
-                                ? text
-                                : "%s was imported on server %s and will be replicated to the other servers. To check progress: belay image list"
-                                        .formatted(
-                                                done.path("name").asText(),
-                                                done.path("server").asText()));
     }
 
     /** Without what tells the format, and what no name may have. */

@@ -1,7 +1,9 @@
 package dev.belay.cli;
 
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.function.Supplier;
 
 /** A run of a command: the API that it asks, and where it prints. */
@@ -35,5 +37,36 @@ record Session(ApiClient client, boolean json, PrintWriter out, PrintWriter err)
 
     void report(Duration elapsed, String line) {
         report("%5.1f s  %s".formatted(elapsed.toMillis() / 1000.0, line));
+    }
+
+    /**
+     * Starts a long operation, and reports its percentage and warnings on stderr.
+     *
+     * @param warning the prefix of a warning
+     * @param failure the prefix of the error, if the operation fails
+     * @return the last line; empty if the connection ended before it
+     */
+    Optional<Progress> follow(
+            String method, String path, String name, String warning, String failure)
+            throws IOException, InterruptedException {
+        try (var lines = client.lines(method, path)) {
+            int reported = -1;
+            for (var line = lines.readLine(); line != null; line = lines.readLine()) {
+                var step = Progress.parse(line);
+                if (step.error().isPresent()) {
+                    throw new CliException(failure + step.error().get(), "");
+                }
+                step.warning().ifPresent(text -> err.println(warning + text));
+                if (step.done()) {
+                    return Optional.of(step);
+                }
+                // A node repeats itself when there is nothing new.
+                if (step.percent() > reported) {
+                    reported = step.percent();
+                    report("%s: %d%%".formatted(name, reported));
+                }
+            }
+        }
+        return Optional.empty();
     }
 }

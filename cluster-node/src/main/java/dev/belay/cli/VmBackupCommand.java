@@ -2,9 +2,7 @@ package dev.belay.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.ApiClient.Content;
-import java.io.BufferedReader;
-import java.io.InputStreamReader;
-import java.nio.charset.StandardCharsets;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.ZoneId;
 import java.util.Optional;
@@ -94,8 +92,6 @@ final class VmBackupCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private CommandSpec spec;
 
-    private int told = -1;
-
     @Override
     public Integer call() {
         fault().ifPresent(fault -> {
@@ -107,7 +103,7 @@ final class VmBackupCommand implements Callable<Integer> {
         return switch (every) {
             case "day" -> vm.target.run(this::plan);
             case "never" -> vm.target.run(this::end);
-            default -> saveNow();
+            default -> vm.target.run(this::saveNow);
         };
     }
 
@@ -187,71 +183,31 @@ final class VmBackupCommand implements Callable<Integer> {
         return ApiPaths.vm(name) + "/backup/plan";
     }
 
-    private int saveNow() {
-        return vm.target.run(session -> {
-            var path =
-                    "%s/backup?to=%s%s"
-                            .formatted(
-                                    ApiPaths.vm(name),
-                                    ApiPaths.encoded(to),
-                                    keep.map(number -> "&keep=" + number).orElse("")
-                                            + series.map(text ->
-                                                            "&series=" + ApiPaths.encoded(text))
-                                                    .orElse("")
-                                            + (acceptMount ? "&acceptMount=true" : ""));
-            try (var lines =
-                    new BufferedReader(
-                            new InputStreamReader(
-                                    session.client().stream("POST", path),
-                                    StandardCharsets.UTF_8))) {
-                for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-                    if (isLast(session, ApiClient.MAPPER.readTree(line), line)) {
-                        return;
-                    }
-                }
-            }
-            throw new CliException(
-                    "Lost the connection to the server that was running the backup. If an incomplete directory remains, a later backup will remove it.",
-                    "Try again. The backup can also be taken from the VM's mirror.");
-        });
-    }
-
-    private boolean isLast(Session session, JsonNode line, String text) {
-        if (line.has("error")) {
-            throw new CliException(
-                    "The backup failed and left no files behind: " + line.path("error").asText(),
-                    "");
+    private void saveNow(Session session) throws IOException, InterruptedException {
+        var path =
+                ApiPaths.vm(name)
+                        + "/backup?to="
+                        + ApiPaths.encoded(to)
+                        + keep.map(number -> "&keep=" + number).orElse("")
+                        + series.map(text -> "&series=" + ApiPaths.encoded(text)).orElse("")
+                        + (acceptMount ? "&acceptMount=true" : "");
+        var warning = "WARNING: Backup of %s: ".formatted(name);
+        var failure = "The backup failed and left no files behind: ";
+        var done =
+                session.follow("POST", path, name, warning, failure)
+                        .orElseThrow(() ->
+                                new CliException(
+                                        "Lost the connection to the server that was running the backup. If an incomplete directory remains, a later backup will remove it.",
+                                        "Try again. The backup can also be taken from the VM's mirror."));
+        var out = session.out();
+        if (session.json()) {
+            out.println(done.text());
+            return;
         }
-        boolean done = line.path("done").asBoolean();
-        if (line.has("warning")) {
-            session.err()
-                    .println(
-                            "WARNING: Backup of %s: %s"
-                                    .formatted(name, line.path("warning").asText()));
-        }
-        if (!done) {
-            // A node repeats itself when there is nothing new.
-            if (line.path("percent").asInt() > told) {
-                told = line.path("percent").asInt();
-                session.report("%s: %d%%".formatted(name, told));
-            }
-        } else if (session.json()) {
-            session.out().println(text);
-        } else {
-            session.out()
-                    .println(
-                            "%s backed up to %s on server %s."
-                                    .formatted(
-                                            name,
-                                            line.path("folder").asText(),
-                                            line.path("server").asText()));
-            session.out().flush();
-            // Scripts take the new backup's name from stdout.
-            line.path("removed")
-                    .forEach(old ->
-                            session.err().println("Removed the older backup " + old.asText()));
-            session.err().flush();
-        }
-        return done;
+        out.println(
+                "%s backed up to %s on server %s.".formatted(name, done.folder(), done.server()));
+        out.flush();
+        // Scripts take the new backup's name from stdout.
+        done.removed().forEach(old -> session.report("Removed the older backup " + old));
     }
 }
