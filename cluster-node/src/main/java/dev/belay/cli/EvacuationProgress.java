@@ -122,18 +122,8 @@ record EvacuationProgress(
     private boolean isAlone(String vm) throws InterruptedException {
         return session.client()
                 .find(ApiPaths.vm(vm))
-                .map(Answer::body)
-                .filter(body -> body.path("protection").asText().equals("DEGRADED"))
-                .filter(EvacuationProgress::isForTwo)
+                .filter(answer -> VmStatus.of(answer.body()).lacksSecondServer())
                 .isPresent();
-    }
-
-    /** Whether this VM looks for a second server at all. */
-    static boolean isForTwo(JsonNode vm) {
-        return vm.path("level").asText().equals("SYSTEM")
-                || vm.path("disks")
-                        .valueStream()
-                        .anyMatch(disk -> disk.path("kind").asText().equals("MIRRORED"));
     }
 
     private boolean isAsOrdered(JsonNode maintenance) {

@@ -178,7 +178,7 @@ final class UpdateCommand implements Callable<Integer> {
                         Duration.ofSeconds(timeout));
         session.client()
                 .look("/servers")
-                .flatMap(nodes -> UpdateGuard.price(nodes.body(), node))
+                .flatMap(nodes -> UpdateGuard.warning(nodes.body(), node))
                 .ifPresent(session.err()::println);
         session.err().flush();
         service.restart();

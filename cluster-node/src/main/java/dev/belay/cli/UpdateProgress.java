@@ -1,15 +1,11 @@
 package dev.belay.cli;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.ApiClient.Answer;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
-import java.util.function.Function;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,25 +17,18 @@ import org.jspecify.annotations.Nullable;
  * @param start when the old process was told to end
  */
 record UpdateProgress(
-        Session session, String node, Map<String, JsonNode> before, long start, Duration patience) {
+        Session session, String node, Map<String, VmStatus> before, long start, Duration patience) {
     private static final Duration PAUSE = Duration.ofMillis(100);
     private static final Duration SIGN_OF_LIFE = Duration.ofSeconds(10);
 
     /** A node that is just back hears only then that a VM has lost its second copy meanwhile. */
     private static final Duration SETTLING = Duration.ofSeconds(2);
 
-    private static final Set<String> RUNS = Set.of("Running", "Raising", "Lockstep", "GoingSolo");
-
     /** All VMs by name. */
-    static Map<String, JsonNode> vms(Answer answer) {
-        return answer.body()
-                .valueStream()
-                .collect(
-                        Collectors.toMap(
-                                vm -> vm.path("name").asText(),
-                                Function.identity(),
-                                (first, _) -> first,
-                                LinkedHashMap::new));
+    static Map<String, VmStatus> vms(Answer answer) {
+        var vms = new LinkedHashMap<String, VmStatus>();
+        answer.body().valueStream().map(VmStatus::of).forEach(vm -> vms.putIfAbsent(vm.name(), vm));
+        return vms;
     }
 
     void awaitNode(String release) throws InterruptedException {
@@ -56,19 +45,16 @@ record UpdateProgress(
 
     /** Goes on from "alpha is back", after telling of each VM that did not run on. */
     private String whatRanOn() throws InterruptedException {
-        var here =
-                before.values().stream()
-                        .filter(vm -> vm.path("primary").asText().equals(node))
-                        .toList();
+        var here = before.values().stream().filter(vm -> vm.primary().equals(node)).toList();
         var now = vms(session.client().get("/vms"));
         var others =
                 here.stream()
-                        .filter(vm -> !ranOn(vm, now.get(vm.path("name").asText())))
-                        .map(vm -> vm.path("name").asText())
+                        .filter(vm -> !ranOn(vm, now.get(vm.name())))
+                        .map(VmStatus::name)
                         .toList();
         for (var name : others) {
             var vm = now.get(name);
-            tell(name + ": " + (vm == null ? "deleted" : vm.path("explanation").asText()));
+            tell(name + ": " + (vm == null ? "deleted" : vm.explanation()));
         }
         int ranOn = here.size() - others.size();
         return switch (ranOn) {
@@ -81,11 +67,10 @@ record UpdateProgress(
     }
 
     /** A second copy that is made anew counts as a new right to run; the guest notices nothing. */
-    private static boolean ranOn(JsonNode then, @Nullable JsonNode now) {
+    private static boolean ranOn(VmStatus then, @Nullable VmStatus now) {
         return now != null
-                && RUNS.contains(now.path("state").asText())
-                && (now.path("level").asText().equals("SYSTEM")
-                        || now.path("epoch").equals(then.path("epoch")));
+                && VmStatus.RUNS.contains(now.state())
+                && (now.level().equals("SYSTEM") || now.epoch().equals(then.epoch()));
     }
 
     private boolean isReady() throws InterruptedException {
@@ -103,11 +88,11 @@ record UpdateProgress(
         while (true) {
             var now = session.client().look("/vms").map(UpdateProgress::vms);
             for (var vm : now.orElse(Map.of()).values()) {
-                var name = vm.path("name").asText();
-                if (isCovered(vm)) {
+                var name = vm.name();
+                if (vm.isProtected()) {
                     if (lacking.remove(name)) {
                         tell(
-                                EvacuationProgress.isForTwo(vm)
+                                vm.needsSecondServer()
                                         ? name + " is back in sync"
                                         : name + " is protected again");
                     }
@@ -130,26 +115,19 @@ record UpdateProgress(
             if (System.nanoTime() - told >= SIGN_OF_LIFE.toNanos()) {
                 told = System.nanoTime();
                 now.orElse(Map.of()).values().stream()
-                        .filter(vm -> lacking.contains(vm.path("name").asText()))
-                        .forEach(vm -> tell(vm.path("name").asText() + ": " + onItsWay(vm)));
+                        .filter(vm -> lacking.contains(vm.name()))
+                        .forEach(vm -> tell(vm.name() + ": " + onItsWay(vm)));
             }
             Thread.sleep(PAUSE);
         }
     }
 
-    private static String onItsWay(JsonNode vm) {
-        var progress = vm.path("progress");
-        return progress.isObject()
-                ? "syncing, %d%%".formatted(progress.path("percent").asInt())
-                : vm.path("explanation").asText();
+    private static String onItsWay(VmStatus vm) {
+        return vm.percent() >= 0 ? "syncing, %d%%".formatted(vm.percent()) : vm.explanation();
     }
 
     private boolean wasCovered(String vm) {
-        return Optional.ofNullable(before.get(vm)).filter(UpdateProgress::isCovered).isPresent();
-    }
-
-    private static boolean isCovered(JsonNode vm) {
-        return vm.path("protection").asText().equals("PROTECTED");
+        return Optional.ofNullable(before.get(vm)).filter(VmStatus::isProtected).isPresent();
     }
 
     private Duration elapsed() {

@@ -171,7 +171,7 @@ final class VmCommand {
             throws InterruptedException {
         boolean stopped = noStart || vm.path("desired").asText().equals("STOPPED");
         return waiting.until(
-                stopped ? WaitOptions.STOPPED : WaitOptions.RUNS,
+                stopped ? WaitOptions.STOPPED : VmStatus.RUNS,
                 session,
                 vm.path("name").asText(),
                 answer);
@@ -204,7 +204,7 @@ final class VmCommand {
                         (name, answer) ->
                                 VmOutput.tell(
                                         session,
-                                        waiting.until(WaitOptions.RUNS, session, name, answer))));
+                                        waiting.until(VmStatus.RUNS, session, name, answer))));
     }
 
     @Command(description = "Shut down a VM.", mixinStandardHelpOptions = true)
@@ -236,7 +236,7 @@ final class VmCommand {
                 VmOutput.tell(
                         session,
                         waiting.afterShutdown(
-                                WaitOptions.RUNS,
+                                VmStatus.RUNS,
                                 session,
                                 name,
                                 session.client()

@@ -119,7 +119,7 @@ final class VmRestoreCommand implements Callable<Integer> {
                                     .formatted(name));
         }
         VmOutput.tell(
-                session, noStart ? answer : waiting.until(WaitOptions.RUNS, session, name, answer));
+                session, noStart ? answer : waiting.until(VmStatus.RUNS, session, name, answer));
     }
 
     /** On a share of several clusters, the backups of different VMs have similar names. */

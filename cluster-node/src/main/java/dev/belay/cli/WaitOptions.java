@@ -9,9 +9,6 @@ import picocli.CommandLine.Option;
 
 /** Whether to wait until a VM reaches the requested state, and how long. */
 final class WaitOptions {
-    /** The states in which the guest runs, whether or not a second server has the VM yet. */
-    static final Set<String> RUNS = Set.of("Running", "Raising", "Lockstep", "GoingSolo");
-
     static final Set<String> STOPPED = Set.of("Stopped");
 
     private static final int USUAL = 120;

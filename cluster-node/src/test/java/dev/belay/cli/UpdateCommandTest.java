@@ -142,13 +142,13 @@ class UpdateCommandTest {
         assertThatThrownBy(() -> UpdateGuard.refuseWithoutMajority(two, "alpha"))
                 .isInstanceOf(CliException.class)
                 .hasMessageContainingAll("without alpha", "quorum");
-        assertThat(UpdateGuard.price(two, "alpha")).isEmpty();
+        assertThat(UpdateGuard.warning(two, "alpha")).isEmpty();
 
         var alone = nodes(true, false);
         UpdateGuard.refuseWithoutMajority(alone, "alpha");
-        assertThat(UpdateGuard.price(alone, "alpha").orElseThrow())
+        assertThat(UpdateGuard.warning(alone, "alpha").orElseThrow())
                 .contains("alpha", "only voting node");
-        assertThat(UpdateGuard.price(nodes(false, true), "alpha")).isEmpty();
+        assertThat(UpdateGuard.warning(nodes(false, true), "alpha")).isEmpty();
     }
 
     private static JsonNode nodes(boolean needed, boolean bravoVotes) throws IOException {

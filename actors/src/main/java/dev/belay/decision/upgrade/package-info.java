@@ -1,0 +1,5 @@
+/** Whether a node may be restarted for an update. */
+@NullMarked
+package dev.belay.decision.upgrade;
+
+import org.jspecify.annotations.NullMarked;
