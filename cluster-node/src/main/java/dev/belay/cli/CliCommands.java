@@ -1,5 +1,19 @@
 package dev.belay.cli;
 
+import dev.belay.cli.access.AccountCommands;
+import dev.belay.cli.access.LoginCommand;
+import dev.belay.cli.access.LogoutCommand;
+import dev.belay.cli.cluster.ArmCommands;
+import dev.belay.cli.cluster.ClusterCommand;
+import dev.belay.cli.common.Environment;
+import dev.belay.cli.drill.DrillCommand;
+import dev.belay.cli.image.ImageCommand;
+import dev.belay.cli.server.ServerCommand;
+import dev.belay.cli.status.AlertCommand;
+import dev.belay.cli.status.EventsCommand;
+import dev.belay.cli.status.StatusCommands;
+import dev.belay.cli.update.UpdateCommand;
+import dev.belay.cli.vm.VmCommand;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine;
@@ -20,7 +34,7 @@ public final class CliCommands {
         return line.setParameterExceptionHandler(new UsageErrorHandler());
     }
 
-    static List<Object> all(Environment environment) {
+    public static List<Object> all(Environment environment) {
         return List.of(
                 new StatusCommands.StatusCommand(environment),
                 new StatusCommands.WhatIfCommand(environment),

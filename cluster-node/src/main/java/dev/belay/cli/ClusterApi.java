@@ -1,6 +1,9 @@
 package dev.belay.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.Access;
 import java.net.URI;
 import java.util.List;
 import java.util.Optional;

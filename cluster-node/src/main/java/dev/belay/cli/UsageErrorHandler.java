@@ -1,5 +1,6 @@
 package dev.belay.cli;
 
+import dev.belay.input.Spelling;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;

@@ -1,11 +1,11 @@
 package dev.belay.node;
 
 import dev.belay.admin.Delivery;
-import dev.belay.cli.Trust;
 import dev.belay.decision.overview.Alert;
 import dev.belay.http.AlertText;
 import dev.belay.node.config.MailAccount;
 import dev.belay.node.config.MailAccount.Tls;
+import dev.belay.tls.Trust;
 import jakarta.activation.DataHandler;
 import jakarta.mail.Address;
 import jakarta.mail.Message.RecipientType;

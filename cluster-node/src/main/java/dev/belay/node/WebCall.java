@@ -1,7 +1,7 @@
 package dev.belay.node;
 
-import dev.belay.cli.Trust;
 import dev.belay.http.AlertText;
+import dev.belay.tls.Trust;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URI;

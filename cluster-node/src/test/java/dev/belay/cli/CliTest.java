@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.backup.TestBackups;
+import dev.belay.cli.access.LoginCommand;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.Outlook;
 import dev.belay.decision.vm.state.VmState;

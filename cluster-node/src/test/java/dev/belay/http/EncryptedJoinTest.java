@@ -3,10 +3,10 @@ package dev.belay.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cli.Trust;
 import dev.belay.decision.cluster.Encryption.NodeKey;
 import dev.belay.decision.cluster.EncryptionInput;
 import dev.belay.model.ServerName;
+import dev.belay.tls.Trust;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;

@@ -2,11 +2,11 @@ package dev.belay.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.cli.Trust;
 import dev.belay.http.FakeAdmin;
 import dev.belay.http.JoinPort;
 import dev.belay.http.OwnCertificate;
 import dev.belay.http.TestNode;
+import dev.belay.tls.Trust;
 import dev.belay.tunnel.TunnelPlan;
 import java.io.IOException;
 import java.io.PrintWriter;

@@ -5,7 +5,7 @@ import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValue;
-import dev.belay.cli.Spelling;
+import dev.belay.input.Spelling;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;

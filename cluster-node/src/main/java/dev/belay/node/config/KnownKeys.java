@@ -1,6 +1,6 @@
 package dev.belay.node.config;
 
-import dev.belay.cli.Spelling;
+import dev.belay.input.Spelling;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;

@@ -1,0 +1,54 @@
+package dev.belay.cli.backup;
+
+import dev.belay.backup.BackupDirectory;
+import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.client.CliException;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+
+/**
+ * Decompresses a backup's images without storing them. This finds some damage where there are no
+ * checksums.
+ */
+public final class ImageReadCheck {
+    private ImageReadCheck() {}
+
+    /** Fails if an image cannot be read; only warns on a machine without qemu-img. */
+    public static void of(BackupDirectory backup, PrintWriter err) throws InterruptedException {
+        for (var image : backup.images()) {
+            err.println("Checking that %s is readable …".formatted(image));
+            err.flush();
+            try {
+                if (!isReadable(backup.path().resolve(image))) {
+                    throw new CliException(
+                            "The backup is damaged: %s cannot be read completely. Nothing was changed."
+                                    .formatted(image),
+                            new BackupCheck(err).lastGood(backup));
+                }
+            } catch (IOException _) {
+                err.println(
+                        "WARNING: Check skipped because qemu-img is not installed on this machine.");
+            }
+        }
+    }
+
+    private static boolean isReadable(Path image) throws IOException, InterruptedException {
+        // The file is untrusted, so a backing file that it names is not opened.
+        var source = ApiClient.MAPPER.createObjectNode().put("driver", "qcow2").putNull("backing");
+        source.putObject("file").put("driver", "file").put("filename", image.toString());
+        var process =
+                new ProcessBuilder(
+                                System.getenv().getOrDefault("BELAY_QEMU_IMG", "qemu-img"),
+                                "convert",
+                                "-n",
+                                "json:" + source,
+                                "--target-is-zero",
+                                "--target-image-opts",
+                                "driver=null-co,size=1P")
+                        .redirectErrorStream(true)
+                        .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                        .start();
+        return process.waitFor() == 0;
+    }
+}

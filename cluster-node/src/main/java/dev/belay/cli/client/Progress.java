@@ -1,0 +1,39 @@
+package dev.belay.cli.client;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * One line of the progress stream of a backup or an image import.
+ *
+ * @param text the line as it came
+ * @param name the imported image
+ * @param folder the new backup's directory
+ * @param removed the older backups that were removed
+ */
+public record Progress(
+        String text,
+        boolean done,
+        int percent,
+        Optional<String> error,
+        Optional<String> warning,
+        String server,
+        String name,
+        String folder,
+        List<String> removed) {
+    public static Progress parse(String text) throws JsonProcessingException {
+        var line = ApiClient.MAPPER.readTree(text);
+        return new Progress(
+                text,
+                line.path("done").asBoolean(),
+                line.path("percent").asInt(),
+                Optional.ofNullable(line.get("error")).map(JsonNode::asText),
+                Optional.ofNullable(line.get("warning")).map(JsonNode::asText),
+                line.path("server").asText(),
+                line.path("name").asText(),
+                line.path("folder").asText(),
+                line.path("removed").valueStream().map(JsonNode::asText).toList());
+    }
+}

@@ -1,0 +1,5 @@
+/** {@code belay cluster}, {@code arm} and {@code disarm}. */
+@NullMarked
+package dev.belay.cli.cluster;
+
+import org.jspecify.annotations.NullMarked;

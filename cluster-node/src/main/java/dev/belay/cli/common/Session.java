@@ -1,0 +1,75 @@
+package dev.belay.cli.common;
+
+import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.client.CliException;
+import dev.belay.cli.client.Progress;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.function.Supplier;
+
+/** A run of a command: the API that it asks, and where it prints. */
+public record Session(ApiClient client, boolean json, PrintWriter out, PrintWriter err) {
+    private static final String NOT_CURRENT =
+            "NOT CURRENT: showing the last known state, because the queried node has lost quorum or its disk is stalled. If belay server list shows that most nodes are reachable, run this command on one of them.";
+
+    /** Prints the answer itself with {@code --json}, {@code readable} otherwise. */
+    public void print(ApiClient.Answer answer, Runnable readable) {
+        if (!answer.current()) {
+            report(NOT_CURRENT);
+        }
+        if (json) {
+            out.println(answer.text());
+        } else {
+            readable.run();
+        }
+        out.flush();
+    }
+
+    /** Like {@link #print}, for one readable line. */
+    public void printLine(ApiClient.Answer answer, Supplier<String> line) {
+        print(answer, () -> out.println(line.get()));
+    }
+
+    /** Prints a line on stderr at once. */
+    public void report(String line) {
+        err.println(line);
+        err.flush();
+    }
+
+    public void report(Duration elapsed, String line) {
+        report("%5.1f s  %s".formatted(elapsed.toMillis() / 1000.0, line));
+    }
+
+    /**
+     * Starts a long operation, and reports its percentage and warnings on stderr.
+     *
+     * @param warning the prefix of a warning
+     * @param failure the prefix of the error, if the operation fails
+     * @return the last line; empty if the connection ended before it
+     */
+    public Optional<Progress> follow(
+            String method, String path, String name, String warning, String failure)
+            throws IOException, InterruptedException {
+        try (var lines = client.lines(method, path)) {
+            int reported = -1;
+            for (var line = lines.readLine(); line != null; line = lines.readLine()) {
+                var step = Progress.parse(line);
+                if (step.error().isPresent()) {
+                    throw new CliException(failure + step.error().get(), "");
+                }
+                step.warning().ifPresent(text -> err.println(warning + text));
+                if (step.done()) {
+                    return Optional.of(step);
+                }
+                // A node repeats itself when there is nothing new.
+                if (step.percent() > reported) {
+                    reported = step.percent();
+                    report("%s: %d%%".formatted(name, reported));
+                }
+            }
+        }
+        return Optional.empty();
+    }
+}

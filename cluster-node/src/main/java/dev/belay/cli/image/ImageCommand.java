@@ -1,0 +1,125 @@
+package dev.belay.cli.image;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.Environment;
+import dev.belay.cli.common.Session;
+import dev.belay.cli.common.Table;
+import dev.belay.cli.common.Target;
+import java.nio.file.Path;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code belay image …}. */
+@Command(
+        name = "image",
+        description = "Manage disk images and ISOs, which are replicated to all servers.",
+        mixinStandardHelpOptions = true)
+public final class ImageCommand {
+    private static final String NAME = "Image name";
+
+    @Mixin private final Target target;
+
+    public ImageCommand(Environment environment) {
+        target = new Target(environment);
+    }
+
+    @Command(
+            description = {
+                "Import a disk image or ISO and replicate it to all servers.",
+                "Disk images (qcow2, raw, VMDK, VHDX, VHD, VDI and others) are converted to qcow2. ISOs are stored unchanged. To use an image, set 'image: <name>' in a VM specification. Ctrl-C cancels the import and leaves nothing behind."
+            },
+            mixinStandardHelpOptions = true)
+    int add(
+            @Parameters(
+                            paramLabel = "<file>",
+                            description = "Path of the file on the queried server")
+                    String file,
+            @Option(
+                            names = "--as",
+                            paramLabel = "<name>",
+                            description =
+                                    "Image name. Default: the file name without its extension")
+                    Optional<String> name) {
+        var path = Path.of(file).toAbsolutePath().normalize();
+        var called = name.orElseGet(() -> proposal(path));
+        return target.run(session -> {
+            var request = ApiPaths.image(called) + "?from=" + ApiPaths.encoded(path.toString());
+            var done =
+                    session.follow("PUT", request, called, "WARNING: ", "Import failed: ")
+                            .orElseThrow(() ->
+                                    new CliException(
+                                            "Lost the connection to the server that was importing the image.",
+                                            "Check belay image list, and retry if the image is missing."));
+            var result =
+                    "%s was imported on server %s and will be replicated to the other servers. To check progress: belay image list"
+                            .formatted(done.name(), done.server());
+            session.out().println(session.json() ? done.text() : result);
+        });
+    }
+
+    /** Without what tells the format, and what no name may have. */
+    private static String proposal(Path file) {
+        return String.valueOf(file.getFileName())
+                .replaceAll("(?i)\\.(qcow2|raw|img|iso|vmdk|vhdx?|vdi|qed|hdd|qcow)$", "")
+                .replaceAll("[^A-Za-z0-9._-]+", "-")
+                .replaceAll("^[._-]+", "");
+    }
+
+    @Command(
+            description = "List images, the servers that store them and the VMs that use them.",
+            mixinStandardHelpOptions = true)
+    int list() {
+        return target.run(session -> {
+            var answer = session.client().get("/images");
+            session.print(
+                    answer,
+                    () -> {
+                        if (answer.body().isEmpty()) {
+                            session.out()
+                                    .println(
+                                            "There are no images. To add one: belay image add <file>");
+                            return;
+                        }
+                        Table.print(
+                                session.out(),
+                                answer.body(),
+                                "name",
+                                "medium",
+                                "sizeMiB",
+                                "servers",
+                                "vms");
+                        answer.body()
+                                .forEach(image ->
+                                        image.path("lacking")
+                                                .forEach(lack -> tellLack(session, image, lack)));
+                    });
+        });
+    }
+
+    private static void tellLack(Session session, JsonNode image, JsonNode lack) {
+        session.out()
+                .println(
+                        "%s does not have %s yet: %s"
+                                .formatted(
+                                        lack.path("server").asText(),
+                                        image.path("name").asText(),
+                                        lack.path("why").asText()));
+    }
+
+    @Command(
+            description = "Remove an image from all servers. Fails if a VM uses it.",
+            mixinStandardHelpOptions = true)
+    int remove(@Parameters(paramLabel = "<name>", description = NAME) String name) {
+        return target.run(session -> {
+            var answer = session.client().change("DELETE", ApiPaths.image(name));
+            session.printLine(
+                    answer,
+                    () -> name + ": removed. The servers will delete their copies in a minute.");
+        });
+    }
+}

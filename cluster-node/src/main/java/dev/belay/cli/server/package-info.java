@@ -1,0 +1,5 @@
+/** {@code belay server}. */
+@NullMarked
+package dev.belay.cli.server;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,58 @@
+package dev.belay.cli.status;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.Environment;
+import dev.belay.cli.common.Target;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+
+/** {@code belay alert}. */
+@Command(name = "alert", description = "Test alert delivery.", mixinStandardHelpOptions = true)
+public final class AlertCommand {
+    @Mixin private final Target target;
+
+    public AlertCommand(Environment environment) {
+        target = new Target(environment);
+    }
+
+    @Command(
+            description = "Send a test alert from the queried node and report the result.",
+            mixinStandardHelpOptions = true)
+    int test() {
+        return target.run(session -> {
+            var answer = session.client().change("POST", "/alerts/test");
+            if (answer.body().isEmpty()) {
+                throw new CliException(
+                        "No alert channel is configured on this node.",
+                        "Set belay.alerts.mail, command or webhook in its belay.conf, and restart it.");
+            }
+            session.print(
+                    answer,
+                    () ->
+                            answer.body()
+                                    .forEach(way ->
+                                            session.out()
+                                                    .println(
+                                                            "%s: %s"
+                                                                    .formatted(
+                                                                            way.path("way")
+                                                                                    .asText(),
+                                                                            outcome(way)))));
+            if (answer.body()
+                    .valueStream()
+                    .anyMatch(way -> !way.path("fault").asText().isEmpty())) {
+                throw new CliException(
+                        "An alert channel failed.",
+                        "Fix it on all nodes, because any of them may send alerts. If a webhook rejects the payload, set belay.alerts.webhook-format.");
+            }
+        });
+    }
+
+    private static String outcome(JsonNode way) {
+        var fault = way.path("fault").asText();
+        // Nodes of earlier releases do not tell it.
+        var said = way.path("said").asText();
+        return !fault.isEmpty() ? fault : said.isEmpty() ? "sent" : "sent to " + said;
+    }
+}

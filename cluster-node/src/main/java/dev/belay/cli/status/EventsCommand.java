@@ -1,0 +1,164 @@
+package dev.belay.cli.status;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.common.Environment;
+import dev.belay.cli.common.Session;
+import dev.belay.cli.common.Table;
+import dev.belay.cli.common.Target;
+import java.io.IOException;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code belay events}: the journal, from any place on. */
+@Command(
+        name = "events",
+        description = "Show or follow cluster events.",
+        mixinStandardHelpOptions = true)
+public final class EventsCommand implements Callable<Integer> {
+    private static final String ASKED = "Asked";
+    private static final int PAGE = 500;
+    private static final Duration PAUSE = Duration.ofSeconds(1);
+
+    @Mixin private final Target target;
+
+    @Option(
+            names = "--from",
+            paramLabel = "<offset>",
+            defaultValue = "1",
+            description = "Start at this offset. Default: ${DEFAULT-VALUE}")
+    private long from;
+
+    @Option(
+            names = "--follow",
+            description =
+                    "Stream new events until interrupted. With --json, prints one event per line")
+    private boolean follow;
+
+    @Option(
+            names = "--by",
+            paramLabel = "<user>",
+            description =
+                    "Show only requests by this user or token ('root' for root on any server)")
+    private Optional<String> by = Optional.empty();
+
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "<name>",
+            description = "Show only events for this VM or server")
+    private @Nullable String name;
+
+    public EventsCommand(Environment environment) {
+        target = new Target(environment);
+    }
+
+    @Override
+    public Integer call() {
+        return target.run(follow ? this::follow : this::pages);
+    }
+
+    private void pages(Session session) throws InterruptedException {
+        long next = from;
+        while (true) {
+            var answer =
+                    session.client()
+                            .get("/events?from=%d&max=%d%s".formatted(next, PAGE, onlyOf()));
+            var events = answer.body().path("events");
+            // The first page is printed even when it is empty: it is what was asked for.
+            if (!events.isEmpty() || next == from) {
+                session.print(answer, () -> events.forEach(event -> print(session, event)));
+            }
+            var last = next;
+            next = answer.body().path("next").asLong(last);
+            if (next == last) {
+                return;
+            }
+        }
+    }
+
+    private String onlyOf() {
+        return (name == null ? "" : "&name=" + URLEncoder.encode(name, StandardCharsets.UTF_8))
+                + by.map(who -> "&by=" + URLEncoder.encode(who, StandardCharsets.UTF_8)).orElse("");
+    }
+
+    /** Goes on where it was after a lost connection, at any node; ends when no node answers. */
+    private void follow(Session session) throws InterruptedException {
+        long next = from;
+        while (true) {
+            try (var lines =
+                    session.client().lines("GET", "/events/stream?from=" + next + onlyOf())) {
+                for (var line = lines.readLine(); line != null; line = lines.readLine()) {
+                    var after = take(session, line);
+                    next = after.isPresent() ? after.getAsLong() : next;
+                }
+            } catch (IOException e) {
+                session.report(
+                        "belay: event stream interrupted (%s); resuming from offset %d"
+                                .formatted(e.getMessage(), next));
+            }
+            Thread.sleep(PAUSE);
+        }
+    }
+
+    /**
+     * Prints the event in a line of the stream, if there is one, and returns where to go on after
+     * it.
+     */
+    private static OptionalLong take(Session session, String line) throws JsonProcessingException {
+        if (!line.startsWith("data:") || line.length() <= "data:".length()) {
+            return OptionalLong.empty();
+        }
+        var text = line.substring("data:".length()).strip();
+        var event = ApiClient.MAPPER.readTree(text);
+        if (session.json()) {
+            session.out().println(text);
+        } else {
+            print(session, event);
+        }
+        session.out().flush();
+        return OptionalLong.of(event.path("offset").asLong() + 1);
+    }
+
+    /** As in "Stop by ada from 10.0.8.4, login desk". */
+    private static String asked(JsonNode event) {
+        var with = event.path("with").asText();
+        return "%s by %s from %s%s"
+                .formatted(
+                        event.path("what").asText(),
+                        event.path("who").asText(),
+                        event.path("from").asText(),
+                        with.isEmpty() ? "" : ", " + with);
+    }
+
+    private static void print(Session session, JsonNode event) {
+        var fields = event.path("event").deepCopy();
+        if (fields instanceof ObjectNode object) {
+            object.remove("type");
+            object.remove("at");
+        }
+        session.out()
+                .println(
+                        "%6d  %s  %s %s  %s  %s"
+                                .formatted(
+                                        event.path("offset").asLong(),
+                                        Table.text(event.path("at")),
+                                        event.path("kind").asText(),
+                                        event.path("name").asText(),
+                                        event.path("event").path("type").asText(),
+                                        event.path("event").path("type").asText().equals(ASKED)
+                                                ? asked(event.path("event"))
+                                                : fields.isEmpty() ? "" : Table.text(fields))
+                                .stripTrailing());
+    }
+}

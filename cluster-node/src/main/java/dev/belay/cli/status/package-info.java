@@ -1,0 +1,5 @@
+/** {@code belay status}, {@code what-if}, {@code events} and {@code alert}. */
+@NullMarked
+package dev.belay.cli.status;
+
+import org.jspecify.annotations.NullMarked;

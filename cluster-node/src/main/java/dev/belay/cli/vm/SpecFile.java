@@ -1,0 +1,46 @@
+package dev.belay.cli.vm;
+
+import dev.belay.cli.client.ApiClient.Content;
+import dev.belay.cli.client.CliException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The file with a VM specification. Users often omit {@code -f}, so it is optional. */
+final class SpecFile {
+    @Option(
+            names = {"-f", "--file"},
+            paramLabel = "<file>",
+            description = "VM specification. Use '-' for stdin")
+    void option(String named) {
+        file = named;
+    }
+
+    @Parameters(arity = "0..1", paramLabel = "<file>", description = "Same as --file")
+    void word(String named) {
+        file = named;
+    }
+
+    String file = "";
+
+    static Content read(String file) throws IOException {
+        // JSON is YAML too; only its errors are told better when it is read as JSON.
+        var type = file.endsWith(".json") ? "application/json" : "application/yaml";
+        if (file.equals("-")) {
+            return new Content(type, System.in.readAllBytes());
+        }
+        try {
+            return new Content(type, Files.readAllBytes(Path.of(file)));
+        } catch (NoSuchFileException e) {
+            throw new CliException(
+                    "File not found: " + file + ".", "For the file format: belay vm create --help");
+        } catch (IOException e) {
+            throw new CliException(
+                    "Cannot read %s: %s.".formatted(file, e.getMessage()),
+                    "Pass a VM specification file. For the format: belay vm create --help");
+        }
+    }
+}

@@ -1,0 +1,116 @@
+package dev.belay.cli.vm;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiClient.Content;
+import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.common.Session;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParentCommand;
+import picocli.CommandLine.Spec;
+
+/** {@code belay vm change}. */
+@Command(
+        name = "change",
+        description = {
+            "Change a VM's settings, or replace its whole specification.",
+            "Changes that are visible to the guest require a stopped VM. Mirrored disks keep their data. If you remove one, its files are kept."
+        },
+        mixinStandardHelpOptions = true)
+final class VmChangeCommand implements Callable<Integer> {
+    @ParentCommand
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private VmCommand vm;
+
+    @Spec
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private CommandSpec spec;
+
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "<name>",
+            description = "VM name (optional with --file)")
+    private Optional<String> name = Optional.empty();
+
+    @Option(
+            names = {"-f", "--file"},
+            paramLabel = "<file>",
+            description = "Complete specification, as for 'create'. Use '-' for stdin")
+    private Optional<String> file = Optional.empty();
+
+    @Option(
+            names = "--memory",
+            paramLabel = "<size>",
+            description = "Memory in MiB, or with a unit, such as 4G")
+    private Optional<String> memory = Optional.empty();
+
+    @Option(names = "--cpus", paramLabel = "<number>", description = "Number of CPUs")
+    private Optional<Integer> cpus = Optional.empty();
+
+    @Option(
+            names = "--priority",
+            paramLabel = "<number>",
+            description = "Priority, 0 to 1000. Can be changed while the VM is running")
+    private Optional<Integer> priority = Optional.empty();
+
+    @Option(
+            names = "--disk",
+            paramLabel = "<disk>=<size>",
+            description = "Grow a mirrored disk to this size. Disks cannot shrink")
+    private Map<String, String> disks = new LinkedHashMap<>();
+
+    @Option(
+            names = "--secure-boot-2023",
+            description = "Add Microsoft's 2023 Secure Boot certificates at the next start")
+    private boolean secureBoot2023;
+
+    @Override
+    public Integer call() {
+        var fields = fields();
+        if (file.isPresent() == !fields.isEmpty() || (file.isEmpty() && name.isEmpty())) {
+            throw new ParameterException(
+                    spec.commandLine(),
+                    "Specify either -f <file>, or a VM name and the settings to change. Example: belay vm change web --memory 4096");
+        }
+        return vm.target.run(session -> {
+            var answer =
+                    file.isPresent()
+                            ? whole(session, SpecFile.read(file.get()))
+                            : session.client()
+                                    .send(
+                                            "PATCH",
+                                            ApiPaths.vm(name.orElseThrow()),
+                                            Content.json(fields));
+            VmOutput.warn(session, answer.body());
+            VmOutput.tell(session, answer);
+        });
+    }
+
+    private JsonNode fields() {
+        var fields = ApiClient.MAPPER.createObjectNode();
+        memory.ifPresent(value -> fields.put("memoryMiB", value));
+        cpus.ifPresent(value -> fields.put("cpus", value));
+        priority.ifPresent(value -> fields.put("priority", value));
+        if (secureBoot2023) {
+            fields.put("secureBoot2023", true);
+        }
+        if (!disks.isEmpty()) {
+            var sizes = fields.putArray("disks");
+            disks.forEach((disk, size) -> sizes.addObject().put("name", disk).put("sizeMiB", size));
+        }
+        return fields;
+    }
+
+    private Answer whole(Session session, Content content) throws InterruptedException {
+        return session.client().send("PUT", name.map(ApiPaths::vm).orElse("/vms"), content);
+    }
+}

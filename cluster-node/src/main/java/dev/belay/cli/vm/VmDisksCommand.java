@@ -1,0 +1,166 @@
+package dev.belay.cli.vm;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.Session;
+import dev.belay.cli.common.Table;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.nio.charset.Charset;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParentCommand;
+
+/** {@code belay vm disks}. */
+@Command(
+        name = "disks",
+        description = {
+            "List mirrored disk files on all servers, including those of deleted VMs.",
+            "--remove deletes orphaned files (FREE in the list), which no VM uses or may still need."
+        },
+        mixinStandardHelpOptions = true)
+final class VmDisksCommand implements Callable<Integer> {
+    @ParentCommand
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private VmCommand vm;
+
+    @Parameters(arity = "0..1", paramLabel = "<name>", description = "Filter by VM name")
+    private Optional<String> name = Optional.empty();
+
+    @Option(names = "--server", paramLabel = "<server>", description = "Filter by server")
+    private Optional<String> server = Optional.empty();
+
+    @Option(names = "--disk", paramLabel = "<disk>", description = "Filter by disk name")
+    private Optional<String> disk = Optional.empty();
+
+    @Option(
+            names = "--remove",
+            description = "Permanently delete the matching orphaned files, after confirmation")
+    private boolean remove;
+
+    @Option(names = "--yes", description = "Do not ask for confirmation")
+    private boolean yes;
+
+    @Override
+    public Integer call() {
+        return vm.target.run(session -> {
+            var answer = session.client().get("/disks");
+            var all = answer.body().path("disks").valueStream().filter(this::isMeant).toList();
+            if (remove) {
+                remove(
+                        session,
+                        all.stream().filter(file -> file.path("free").asBoolean()).toList());
+            } else {
+                session.print(of(answer, all), () -> print(session, all));
+            }
+            answer.body()
+                    .path("silent")
+                    .forEach(silent ->
+                            session.err()
+                                    .println(
+                                            "Server %s is not responding, so its files are not included."
+                                                    .formatted(silent.asText())));
+        });
+    }
+
+    /** The same answer with only these files. */
+    private static Answer of(Answer answer, List<JsonNode> files) {
+        var body = answer.body().<ObjectNode>deepCopy();
+        body.putArray("disks").addAll(files);
+        return new Answer(answer.status(), body.toString(), body, answer.current());
+    }
+
+    private boolean isMeant(JsonNode file) {
+        return name.map(file.path("vm").asText()::equals).orElse(true)
+                && server.map(file.path("server").asText()::equals).orElse(true)
+                && disk.map(file.path("disk").asText()::equals).orElse(true);
+    }
+
+    private static void print(Session session, List<JsonNode> files) {
+        if (files.isEmpty()) {
+            session.out().println("No matching disk files.");
+            return;
+        }
+        var rows = ApiClient.MAPPER.createArrayNode().addAll(files);
+        Table.print(
+                session.out(),
+                rows,
+                "vm",
+                "disk",
+                "server",
+                "sizeMiB",
+                "usedMiB",
+                "written",
+                "whole",
+                "newest",
+                "free",
+                "explanation");
+    }
+
+    private void remove(Session session, List<JsonNode> files)
+            throws IOException, InterruptedException {
+        if (files.isEmpty()) {
+            session.out()
+                    .println(
+                            session.json()
+                                    ? "[]"
+                                    : "Nothing to remove: no matching file is orphaned.");
+            return;
+        }
+        if (session.json() && !yes) {
+            throw new CliException(
+                    "Nothing was removed: --json cannot prompt for confirmation.",
+                    "Review the files without --remove, then run the command again with --yes.");
+        }
+        if (!session.json()) {
+            print(session, files);
+            session.out().flush();
+        }
+        if (!yes && !agreed(session, files.size())) {
+            throw new CliException("Nothing was removed.", "To skip the confirmation, use --yes.");
+        }
+        var removed = ApiClient.MAPPER.createArrayNode();
+        for (var file : files) {
+            var path = file.path("path").asText();
+            var server = file.path("server").asText();
+            var gone =
+                    session.client()
+                            .change(
+                                    "DELETE",
+                                    "/disks?server=%s&path=%s"
+                                            .formatted(
+                                                    ApiPaths.encoded(server),
+                                                    ApiPaths.encoded(path)));
+            removed.add(gone.body());
+            if (!session.json()) {
+                session.out().println("Removed %s on %s.".formatted(path, server));
+            }
+        }
+        if (session.json()) {
+            session.out().println(removed);
+        }
+    }
+
+    private static boolean agreed(Session session, int count) throws IOException {
+        session.err()
+                .print(
+                        "Permanently delete %s? [y/N] "
+                                .formatted(count == 1 ? "this file" : count + " files"));
+        session.err().flush();
+        var answer =
+                new BufferedReader(new InputStreamReader(System.in, Charset.defaultCharset()))
+                        .readLine();
+        return answer != null
+                && List.of("y", "yes").contains(answer.strip().toLowerCase(Locale.ROOT));
+    }
+}

@@ -1,0 +1,97 @@
+package dev.belay.cli.vm;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.common.Session;
+import dev.belay.cli.common.Table;
+
+/** Prints VMs for people. */
+final class VmOutput {
+    private VmOutput() {}
+
+    /** Adds the place in the queue to the state of each VM in a list that waits to be started. */
+    private static JsonNode withTurns(JsonNode answer) {
+        var vms = answer.deepCopy();
+        for (var vm : vms) {
+            if (vm.path("turn").isInt() && vm instanceof ObjectNode fields) {
+                fields.put(
+                        "state",
+                        "%s, no. %d".formatted(vm.path("state").asText(), vm.path("turn").asInt()));
+            }
+        }
+        return vms;
+    }
+
+    static JsonNode readable(JsonNode answer) {
+        ObjectNode vm = answer.deepCopy();
+        for (var disk : vm.path("disks")) {
+            if (disk.path("sizeMiB").asInt() == 0 && disk instanceof ObjectNode fields) {
+                fields.put("sizeMiB", "same as file");
+            }
+        }
+        var placement = vm.path("placement");
+        if (placement.isObject() && placement.valueStream().allMatch(JsonNode::isEmpty)) {
+            vm.put("placement", "any server");
+        }
+        return vm;
+    }
+
+    static void printList(Session session, JsonNode vms) {
+        if (vms.isEmpty()) {
+            session.out().println("There are no VMs yet. To create one: belay vm create -f <file>");
+            return;
+        }
+        Table.print(
+                session.out(),
+                withTurns(vms),
+                "name",
+                "level",
+                "desired",
+                "state",
+                "protection",
+                "primary",
+                "secondary",
+                "address",
+                "failovers");
+        tellTroubles(session, vms);
+    }
+
+    static void warn(Session session, JsonNode vm) {
+        vm.path("warnings")
+                .forEach(warning -> session.err().println("WARNING: " + warning.asText()));
+        session.err().flush();
+    }
+
+    static void tell(Session session, Answer answer) {
+        session.printLine(answer, () -> line(answer.body()));
+    }
+
+    static String line(JsonNode vm) {
+        var state = vm.path("state").asText();
+        return "%s: %s. %s%s"
+                .formatted(
+                        vm.path("name").asText(),
+                        state,
+                        vm.path("explanation").asText(),
+                        state.equals("Raising") ? " The sync continues in the background." : "");
+    }
+
+    /** Adds a line for each VM that is not well, and for each of which only old news are known. */
+    private static void tellTroubles(Session session, JsonNode vms) {
+        for (var vm : vms) {
+            boolean isOld = vm.path("current").isBoolean() && !vm.path("current").asBoolean();
+            boolean isUnwell =
+                    vm.path("desired").asText().equals("RUNNING") && vm.path("trouble").isTextual();
+            if (isOld || isUnwell) {
+                session.out()
+                        .println(
+                                "%s: %s"
+                                        .formatted(
+                                                vm.path("name").asText(),
+                                                vm.path(isOld ? "explanation" : "trouble")
+                                                        .asText()));
+            }
+        }
+    }
+}

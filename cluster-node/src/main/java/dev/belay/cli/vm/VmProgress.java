@@ -1,0 +1,75 @@
+package dev.belay.cli.vm;
+
+import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.Session;
+import java.time.Duration;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/** Watches a VM until it is in a wished state, and tells each change on stderr. */
+record VmProgress(Session session, String name, Duration patience) {
+    private static final Duration PAUSE = Duration.ofMillis(250);
+    private static final Duration SIGN_OF_LIFE = Duration.ofSeconds(10);
+
+    /**
+     * @param also what must be true of the VM, too
+     */
+    Answer until(Set<String> states, Predicate<Answer> also) throws InterruptedException {
+        long start = System.nanoTime();
+        var told = "";
+        var toldAt = Duration.ZERO;
+        while (true) {
+            var answer =
+                    session.client()
+                            .find(ApiPaths.vm(name))
+                            .orElseThrow(() ->
+                                    new CliException(
+                                            "VM '%s' no longer exists.".formatted(name),
+                                            "To see who deleted it: belay events"));
+            var now = answer.body().path("state").asText();
+            var explanation =
+                    (answer.current() ? "" : "(not current) ")
+                            + answer.body().path("explanation").asText();
+            // An answer that is not current may be out of date.
+            if (states.contains(now) && also.test(answer) && answer.current()) {
+                return answer;
+            }
+            var elapsed = Duration.ofNanos(System.nanoTime() - start);
+            boolean isNews = !explanation.equals(told);
+            if (isNews || elapsed.minus(toldAt).compareTo(SIGN_OF_LIFE) >= 0) {
+                told = explanation;
+                toldAt = elapsed;
+                session.report(
+                        elapsed,
+                        "%s: %s%s"
+                                .formatted(
+                                        name,
+                                        now,
+                                        isNews ? ". " + explanation : ", still waiting"));
+            }
+            if (elapsed.compareTo(patience) >= 0) {
+                throw new CliException(
+                        "VM '%s' did not reach state %s within %d s. Its state is %s: %s"
+                                .formatted(
+                                        name,
+                                        wished(states),
+                                        patience.toSeconds(),
+                                        now,
+                                        explanation),
+                        "The request remains in effect. To check progress: belay vm show " + name);
+            }
+            Thread.sleep(PAUSE);
+        }
+    }
+
+    /** The one of these states that people wish for by name. */
+    private static String wished(Set<String> states) {
+        return Stream.of("Running", "Lockstep", "Stopped")
+                .filter(states::contains)
+                .findFirst()
+                .orElseThrow();
+    }
+}

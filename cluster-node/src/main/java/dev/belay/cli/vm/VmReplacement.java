@@ -1,0 +1,41 @@
+package dev.belay.cli.vm;
+
+import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.Session;
+import java.time.Duration;
+
+/** Deletes a VM and creates another under its name. The old disks stay on the servers. */
+record VmReplacement(Session session, String name) {
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+    private static final Duration POLL = Duration.ofMillis(250);
+
+    interface Creation {
+        Answer create() throws InterruptedException;
+    }
+
+    Answer with(Creation creation) throws InterruptedException {
+        session.report("Powering off and replacing %s.".formatted(name));
+        session.client().change("DELETE", ApiPaths.vm(name) + "?force=true");
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (session.client().find(ApiPaths.vm(name)).isPresent()) {
+            if (System.nanoTime() > deadline) {
+                throw new CliException(
+                        "The VM '%s' is still being deleted, so the backup was not restored."
+                                .formatted(name),
+                        "Check belay vm show %s for the cause, then run this command again."
+                                .formatted(name));
+            }
+            Thread.sleep(POLL);
+        }
+        try {
+            return creation.create();
+        } catch (CliException e) {
+            throw new CliException(
+                    "The VM '%s' was deleted, but restoring it failed: %s"
+                            .formatted(name, e.getMessage()),
+                    "Run this command again. The old disks were kept: belay vm disks " + name);
+        }
+    }
+}

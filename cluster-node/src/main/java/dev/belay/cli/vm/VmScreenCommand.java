@@ -1,0 +1,89 @@
+package dev.belay.cli.vm;
+
+import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.Session;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.BindException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParentCommand;
+
+/** {@code belay vm screen}. */
+@Command(
+        name = "screen",
+        description = {
+            "Forward a VM's screen to a local VNC port. Press Ctrl-C to stop.",
+            "After a failover, reconnect the VNC viewer."
+        },
+        mixinStandardHelpOptions = true)
+final class VmScreenCommand implements Callable<Integer> {
+    private static final int MOST_WAITING = 8;
+
+    @ParentCommand
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private VmCommand vm;
+
+    @Parameters(paramLabel = "<name>", description = "VM name")
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private String name;
+
+    @Option(
+            names = "--port",
+            paramLabel = "<port>",
+            defaultValue = "5901",
+            description = "Port to listen on at 127.0.0.1. Default: ${DEFAULT-VALUE}")
+    private int port;
+
+    @Override
+    public Integer call() {
+        return vm.target.run(session -> {
+            var path = ApiPaths.vm(name) + "/screen";
+            // Whoever has no screen hears so now, and not from a viewer.
+            ConsoleRelay.hold(
+                    session.client(),
+                    path,
+                    new ByteArrayInputStream(new byte[0]),
+                    OutputStream.nullOutputStream());
+            try (var viewers = listen()) {
+                session.out()
+                        .println(
+                                "VNC for VM %s listening on 127.0.0.1:%d (press Ctrl-C to stop)."
+                                        .formatted(name, viewers.getLocalPort()));
+                session.out().flush();
+                while (true) {
+                    var viewer = viewers.accept();
+                    Thread.ofVirtual().name("viewer").start(() -> show(session, path, viewer));
+                }
+            }
+        });
+    }
+
+    private ServerSocket listen() throws IOException {
+        try {
+            return new ServerSocket(port, MOST_WAITING, InetAddress.getLoopbackAddress());
+        } catch (BindException | IllegalArgumentException e) {
+            throw new CliException(
+                    "Cannot listen on port %d: %s.".formatted(port, e.getMessage()),
+                    "Choose a free port with --port.");
+        }
+    }
+
+    private static void show(Session session, String path, Socket viewer) {
+        try (viewer) {
+            ConsoleRelay.hold(
+                    session.client(), path, viewer.getInputStream(), viewer.getOutputStream());
+        } catch (IOException | CliException e) {
+            session.report("VNC connection failed: " + e.getMessage());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

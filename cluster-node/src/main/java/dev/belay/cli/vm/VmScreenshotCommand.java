@@ -1,0 +1,48 @@
+package dev.belay.cli.vm;
+
+import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.client.CliException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParentCommand;
+
+/** {@code belay vm screenshot}. */
+@Command(
+        name = "screenshot",
+        description = "Save a screenshot of a VM.",
+        mixinStandardHelpOptions = true)
+final class VmScreenshotCommand implements Callable<Integer> {
+    @ParentCommand
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private VmCommand vm;
+
+    @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private String name;
+
+    @Parameters(
+            index = "1",
+            paramLabel = "<file>",
+            description = "Output file (PNG). Overwritten if it exists")
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private Path file;
+
+    @Override
+    public Integer call() {
+        return vm.target.run(session -> {
+            var png = session.client().bytes(ApiPaths.vm(name) + "/screenshot");
+            try {
+                Files.write(file, png);
+            } catch (IOException e) {
+                throw new CliException(
+                        "Cannot write %s.".formatted(file),
+                        "Check that its directory exists, is writable and has free space.");
+            }
+            session.out().println("Screenshot of VM %s saved to %s.".formatted(name, file));
+        });
+    }
+}

@@ -1,0 +1,100 @@
+package dev.belay.cli.vm;
+
+import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.client.CliException;
+import java.io.FilterInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParentCommand;
+
+/** {@code belay vm terminal}. */
+@Command(
+        name = "terminal",
+        description = {
+            "Attach to a VM's serial console. Press Ctrl-] to detach.",
+            "For earlier output, use belay vm logs."
+        },
+        mixinStandardHelpOptions = true)
+final class VmTerminalCommand implements Callable<Integer> {
+    /** Ctrl-], as of old: no guest needs it. */
+    private static final int END = 0x1d;
+
+    @ParentCommand
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private VmCommand vm;
+
+    @Parameters(paramLabel = "<name>", description = "VM name")
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private String name;
+
+    @Override
+    public Integer call() {
+        return vm.target.run(session -> {
+            session.report(
+                    "Attaching to the serial console of %s. Press Ctrl-] to detach."
+                            .formatted(name));
+            var before = terminal("-g").strip();
+            if (!before.isEmpty()) {
+                terminal("raw", "-echo");
+            }
+            String why;
+            try {
+                why =
+                        ConsoleRelay.hold(
+                                session.client(),
+                                ApiPaths.vm(name) + "/console/stream",
+                                new Typed(System.in),
+                                System.out);
+            } finally {
+                if (!before.isEmpty()) {
+                    terminal(before);
+                }
+            }
+            session.err().println();
+            if (!why.isEmpty()) {
+                throw new CliException(
+                        why, "After a failover, run this command again to reconnect.");
+            }
+        });
+    }
+
+    /** Asks or sets the terminal; empty: this is none. */
+    private static String terminal(String... words) throws IOException, InterruptedException {
+        var command = new String[words.length + 1];
+        command[0] = "stty";
+        System.arraycopy(words, 0, command, 1, words.length);
+        var stty =
+                new ProcessBuilder(command)
+                        .redirectInput(ProcessBuilder.Redirect.INHERIT)
+                        .redirectError(ProcessBuilder.Redirect.DISCARD)
+                        .start();
+        var told = new String(stty.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);
+        return stty.waitFor() == 0 ? told : "";
+    }
+
+    /** What is typed, up to Ctrl-]. */
+    private static final class Typed extends FilterInputStream {
+        private boolean ended;
+
+        Typed(InputStream keys) {
+            super(keys);
+        }
+
+        /** Waits for one byte only: a key must not wait for the next one. */
+        @Override
+        public int read(byte[] into, int at, int most) throws IOException {
+            int read = ended ? -1 : in.read(into, at, most);
+            for (int k = at; k < at + read; k++) {
+                if (into[k] == END) {
+                    ended = true;
+                    return k == at ? -1 : k - at;
+                }
+            }
+            return read;
+        }
+    }
+}

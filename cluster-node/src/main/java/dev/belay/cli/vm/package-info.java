@@ -1,0 +1,5 @@
+/** {@code belay vm} and its subcommands. */
+@NullMarked
+package dev.belay.cli.vm;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,81 @@
+package dev.belay.cli.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.sun.net.httpserver.HttpServer;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.URI;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.junit.jupiter.api.Test;
+
+class ApiClientTest {
+    private static Optional<Duration> timeout(Duration time) {
+        return ApiClient.request(
+                        URI.create("http://127.0.0.1:7350"),
+                        "GET",
+                        "/events/stream",
+                        Optional.empty(),
+                        time,
+                        Optional.empty())
+                .timeout();
+    }
+
+    /** JDK 26 would end the stream when it is over. */
+    @Test
+    void whatNeverEndsHasNoTimeOut() {
+        assertThat(timeout(ApiClient.ENDLESS)).isEmpty();
+        assertThat(timeout(Duration.ofSeconds(40))).hasValue(Duration.ofSeconds(40));
+    }
+
+    /** The first handshake of a node that has just started keeps a busy server calculating. */
+    @Test
+    void onlyOneOfSeveralNodesIsGivenUpSoon() {
+        assertThat(ApiClient.connecting(true, false)).isEqualTo(Duration.ofSeconds(1));
+        assertThat(ApiClient.connecting(false, false)).isEqualTo(Duration.ofSeconds(5));
+        assertThat(ApiClient.connecting(true, true)).isEqualTo(Duration.ofSeconds(5));
+    }
+
+    /** As somebody does who has just started it. */
+    @Test
+    void aNodeThatIsStartingIsWaitedFor() throws Exception {
+        // Nobody listens there yet, and nobody else can take it.
+        var place = new Socket();
+        place.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+        var free = (InetSocketAddress) place.getLocalSocketAddress();
+        var url = URI.create("http://127.0.0.1:" + free.getPort());
+        // To others its process is a node that has not opened its endpoint yet.
+        var process =
+                new ProcessBuilder("sh", "-c", "read end", "dev.belay.Main", "node", "x").start();
+        try (var client = new ApiClient(List.of(url), Optional.empty(), Optional.empty())) {
+            var answer =
+                    Executors.newVirtualThreadPerTaskExecutor().submit(() -> client.get("/vms"));
+            assertThatThrownBy(() -> answer.get(1, TimeUnit.SECONDS))
+                    .isInstanceOf(TimeoutException.class);
+            place.close();
+            var node = HttpServer.create(free, 0);
+            node.createContext(
+                    "/",
+                    exchange -> {
+                        exchange.sendResponseHeaders(200, 2);
+                        exchange.getResponseBody().write(new byte[] {'[', ']'});
+                        exchange.close();
+                    });
+            node.start();
+            try {
+                assertThat(answer.get(60, TimeUnit.SECONDS).status()).isEqualTo(200);
+            } finally {
+                node.stop(0);
+            }
+        } finally {
+            process.destroyForcibly().waitFor();
+        }
+    }
+}
