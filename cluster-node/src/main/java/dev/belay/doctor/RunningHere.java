@@ -1,15 +1,10 @@
 package dev.belay.doctor;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.cli.client.ApiClient;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,7 +16,6 @@ final class RunningHere implements Check {
     private static final String ABOUT = "node";
     private static final Duration PATIENCE = Duration.ofSeconds(3);
     private static final int UNAUTHORIZED = 401;
-    private static final ObjectMapper JSON = new ObjectMapper();
 
     sealed interface Said {
         /** Nobody listens there. */
@@ -99,37 +93,24 @@ final class RunningHere implements Check {
         if (api.getScheme().equals("https")) {
             return new Said.Guarded();
         }
-        try (var client =
-                HttpClient.newBuilder()
-                        .version(HttpClient.Version.HTTP_1_1)
-                        .connectTimeout(patience)
-                        .build()) {
-            try {
-                var nodes = get(client, "servers");
-                return nodes.statusCode() == UNAUTHORIZED
-                        ? new Said.Guarded()
-                        : new Said.Answer(
-                                JSON.readTree(get(client, "health/ready").body()),
-                                JSON.readTree(nodes.body()));
-            } finally {
-                client.shutdownNow();
+        try {
+            var client = new ApiClient.Direct(patience, patience);
+            var nodes = client.get(api.resolve("servers"));
+            if (nodes.status() == UNAUTHORIZED) {
+                return new Said.Guarded();
             }
+            var ready = client.get(api.resolve("health/ready"));
+            return ready.isMalformed() || nodes.isMalformed()
+                    ? new Said.Nonsense("the response is not JSON")
+                    : new Said.Answer(ready.body(), nodes.body());
         } catch (ConnectException _) {
             return new Said.Nothing();
-        } catch (JsonProcessingException _) {
-            return new Said.Nonsense("the response is not JSON");
         } catch (IOException e) {
             return new Said.Nonsense(String.valueOf(e.getMessage()));
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
             return new Said.Nonsense("the request timed out");
         }
-    }
-
-    private HttpResponse<String> get(HttpClient client, String path)
-            throws IOException, InterruptedException {
-        var request = HttpRequest.newBuilder(api.resolve(path)).timeout(patience).build();
-        return client.send(request, BodyHandlers.ofString());
     }
 
     static List<Finding> judge(Said said) {

@@ -77,14 +77,14 @@ public final class InitCommand implements Callable<Integer> {
         if (undone.isPresent()) {
             return undone.get() + ". Then, to add another machine: belay server add";
         }
-        try (var node = new OwnNode(ThisMachine.number(machine.config(), "belay.http.port"))) {
-            return node.answer("POST", "/servers")
-                    .map(ticket ->
-                            "On the next machine, within an hour:  belay join %s %s"
-                                    .formatted(
-                                            ticket.getString("address"), ticket.getString("token")))
-                    .orElse("The node is not responding yet. See: journalctl -u belay-node");
-        }
+        var node = new OwnNode(ThisMachine.number(machine.config(), "belay.http.port"));
+        return node.answer("POST", "/servers")
+                .map(ticket ->
+                        "On the next machine, within an hour:  belay join %s %s"
+                                .formatted(
+                                        ticket.path("address").asText(),
+                                        ticket.path("token").asText()))
+                .orElse("The node is not responding yet. See: journalctl -u belay-node");
     }
 
     private void found(Path folder, ServerName self, String own) throws IOException {

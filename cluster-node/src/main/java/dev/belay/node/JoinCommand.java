@@ -1,10 +1,8 @@
 package dev.belay.node;
 
 import com.typesafe.config.Config;
-import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
-import com.typesafe.config.ConfigRenderOptions;
-import com.typesafe.config.ConfigValueFactory;
+import dev.belay.cli.client.ApiClient;
 import dev.belay.http.Fingerprint;
 import dev.belay.http.JoinPort;
 import dev.belay.model.ServerName;
@@ -16,11 +14,7 @@ import java.io.IOException;
 import java.net.DatagramSocket;
 import java.net.InetSocketAddress;
 import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.function.Predicate;
@@ -111,20 +105,19 @@ public final class JoinCommand implements Callable<Integer> {
         if (undone.isPresent()) {
             return "%s has joined the cluster. %s".formatted(self, undone.get());
         }
-        try (var own = new OwnNode(ThisMachine.number(machine.config(), "belay.http.port"))) {
-            if (own.answer("GET", "/health/ready", SOON).isEmpty()) {
-                var suspicion = OwnTunnel.suspicion(machine.config());
-                suspicion.ifPresent(this::say);
-                if (own.answer("GET", "/health/ready").isEmpty()) {
-                    return "%s has joined the cluster but is not ready yet. %s"
-                            .formatted(self, suspicion.orElse("See: journalctl -u belay-node"));
-                }
+        var own = new OwnNode(ThisMachine.number(machine.config(), "belay.http.port"));
+        if (own.answer("GET", "/health/ready", SOON).isEmpty()) {
+            var suspicion = OwnTunnel.suspicion(machine.config());
+            suspicion.ifPresent(this::say);
+            if (own.answer("GET", "/health/ready").isEmpty()) {
+                return "%s has joined the cluster but is not ready yet. %s"
+                        .formatted(self, suspicion.orElse("See: journalctl -u belay-node"));
             }
-            return nodes == 2
-                    ? "%s is up. Two nodes cannot break a tie, so only one of them votes. To add a third server or a witness: belay server add"
-                            .formatted(self)
-                    : self + " is up.";
         }
+        return nodes == 2
+                ? "%s is up. Two nodes cannot break a tie, so only one of them votes. To add a third server or a witness: belay server add"
+                        .formatted(self)
+                : self + " is up.";
     }
 
     private void say(String line) {
@@ -144,7 +137,7 @@ public final class JoinCommand implements Callable<Integer> {
 
     private Config ask(int port, ServerName self, String own, Optional<String> key)
             throws IOException, InterruptedException {
-        var body = new HashMap<String, Object>();
+        var body = ApiClient.MAPPER.createObjectNode();
         int dot = token.indexOf('.');
         if (dot < 0) {
             // Without the fingerprint behind the dot anybody could stand between, and take it.
@@ -164,25 +157,18 @@ public final class JoinCommand implements Callable<Integer> {
                 URI.create(
                         "https://%s:%d%s"
                                 .formatted(HostAddress.beforePort(node), port, JoinPort.PATH));
-        var request =
-                HttpRequest.newBuilder(uri)
-                        .timeout(PATIENCE)
-                        .header("Content-Type", "application/json")
-                        .POST(
-                                HttpRequest.BodyPublishers.ofString(
-                                        ConfigValueFactory.fromMap(body)
-                                                .render(ConfigRenderOptions.concise())))
-                        .build();
         var trust = Trust.only(Optional.of(Fingerprint.typed(token.substring(dot + 1))));
-        try (var client =
-                HttpClient.newBuilder().connectTimeout(PATIENCE).sslContext(trust).build()) {
-            var answer = client.send(request, BodyHandlers.ofString());
-            var said = ConfigFactory.parseString(answer.body());
-            if (answer.statusCode() != 200) {
-                throw new Refusal(said.getString("detail") + " " + said.getString("hint"));
+        try {
+            var client = new ApiClient.Direct(PATIENCE, PATIENCE, Optional.of(trust));
+            var answer = client.send("POST", uri, Optional.of(ApiClient.Content.json(body)));
+            var said = answer.body();
+            if (answer.status() == 200 && said.isObject()) {
+                // The roster and the tunnel plan are read from a Config.
+                return ConfigFactory.parseString(answer.text());
             }
-            return said;
-        } catch (ConfigException e) {
+            if (said.hasNonNull("detail") && said.hasNonNull("hint")) {
+                throw new Refusal(said.get("detail").asText() + " " + said.get("hint").asText());
+            }
             throw new Refusal(
                     "%s responded, but is not a Belay node that accepts join requests. Check the address"
                             .formatted(node));

@@ -1,25 +1,21 @@
 package dev.belay.node;
 
-import com.typesafe.config.Config;
-import com.typesafe.config.ConfigException;
-import com.typesafe.config.ConfigFactory;
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.cli.client.ApiClient;
 import java.io.IOException;
 import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
 import java.util.Optional;
 
 /** This machine's node, which has just been started: asked until it answers as it should. */
-final class OwnNode implements AutoCloseable {
+final class OwnNode {
     /** A first start takes some seconds, and on a busy machine more. */
     private static final Duration LIMIT = Duration.ofSeconds(60);
 
     private static final Duration ANSWER = Duration.ofSeconds(3);
     private static final Duration PAUSE = Duration.ofMillis(200);
 
-    private final HttpClient client = HttpClient.newBuilder().connectTimeout(ANSWER).build();
+    private final ApiClient.Direct client = new ApiClient.Direct(ANSWER, ANSWER);
     private final String api;
 
     /**
@@ -30,34 +26,24 @@ final class OwnNode implements AutoCloseable {
     }
 
     /** Repeats a request until it succeeds; empty: it did not in time. */
-    Optional<Config> answer(String method, String path) throws InterruptedException {
+    Optional<JsonNode> answer(String method, String path) throws InterruptedException {
         return answer(method, path, LIMIT);
     }
 
-    Optional<Config> answer(String method, String path, Duration limit)
+    Optional<JsonNode> answer(String method, String path, Duration limit)
             throws InterruptedException {
         long end = System.nanoTime() + limit.toNanos();
-        var request =
-                HttpRequest.newBuilder(URI.create(api + path))
-                        .timeout(ANSWER)
-                        .method(method, HttpRequest.BodyPublishers.noBody())
-                        .build();
         while (System.nanoTime() < end) {
             try {
-                var answer = client.send(request, BodyHandlers.ofString());
-                if (answer.statusCode() / 100 == 2) {
-                    return Optional.of(ConfigFactory.parseString(answer.body()));
+                var answer = client.send(method, URI.create(api + path), Optional.empty());
+                if (answer.status() / 100 == 2 && !answer.isMalformed()) {
+                    return Optional.of(answer.body());
                 }
-            } catch (IOException | ConfigException _) {
+            } catch (IOException _) {
                 // It is not up yet.
             }
             Thread.sleep(PAUSE);
         }
         return Optional.empty();
-    }
-
-    @Override
-    public void close() {
-        client.close();
     }
 }

@@ -1,17 +1,17 @@
 package dev.belay.lab;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
+import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiClient.Content;
+import dev.belay.cli.client.ApiClient.Direct;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.URI;
-import java.net.http.HttpClient;
 import java.net.http.HttpConnectTimeoutException;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
 import java.net.http.HttpTimeoutException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -24,42 +24,18 @@ final class LabApi {
     private static final int CONNECT_MILLIS = 500;
     private static final int SHOWN = 160;
 
-    /**
-     * @param toConnect how long one node may take to accept a connection
-     * @param limit how long it may take to answer
-     */
-    private record Asker(Duration toConnect, Duration limit) {
-        /**
-         * Each request has a client of its own. A connection that was kept for the next one would
-         * outlive a server that is cut from power, and even the whole lab: the next lab has the
-         * same addresses, and would get an order through a connection that it knows nothing of.
-         */
-        HttpResponse<String> send(HttpRequest request) throws IOException, InterruptedException {
-            var client =
-                    HttpClient.newBuilder()
-                            .version(HttpClient.Version.HTTP_1_1)
-                            .connectTimeout(toConnect)
-                            .build();
-            try {
-                return client.send(request, HttpResponse.BodyHandlers.ofString());
-            } finally {
-                client.shutdownNow();
-            }
-        }
-    }
+    private static final Direct QUICK =
+            new Direct(Duration.ofMillis(CONNECT_MILLIS), Duration.ofSeconds(1));
 
-    private static final Asker QUICK =
-            new Asker(Duration.ofMillis(CONNECT_MILLIS), Duration.ofSeconds(1));
-
-    private static final Asker PATIENT = new Asker(Duration.ofSeconds(5), Duration.ofSeconds(10));
+    private static final Direct PATIENT = new Direct(Duration.ofSeconds(5), Duration.ofSeconds(10));
 
     private LabApi() {}
 
     /** Why a node is not ready, in few words; empty: it has joined and its journal is ready. */
     static Optional<String> whyNotReady(URI api) {
         try {
-            var answer = send(QUICK, request(QUICK, api, "/api/v1/health/ready").GET().build());
-            return answer.statusCode() == 200 ? Optional.empty() : Optional.of(why(answer));
+            var answer = send(QUICK, "GET", api.resolve("/api/v1/health/ready"), "");
+            return answer.status() == 200 ? Optional.empty() : Optional.of(why(answer));
         } catch (ConnectException e) {
             return Optional.of("not responding yet");
         } catch (HttpTimeoutException e) {
@@ -72,10 +48,10 @@ final class LabApi {
     /** Whether the cluster version has yet to rise. False for a node that requires a token. */
     static boolean isVersionPending(URI api) {
         try {
-            var answer = send(QUICK, request(QUICK, api, "/api/v1/cluster/version").GET().build());
-            return answer.statusCode() == 200
-                    ? body(answer).hasNonNull("next")
-                    : !Set.of(401, 404).contains(answer.statusCode());
+            var answer = send(QUICK, "GET", api.resolve("/api/v1/cluster/version"), "");
+            return answer.status() == 200
+                    ? answer.body().hasNonNull("next")
+                    : !Set.of(401, 404).contains(answer.status());
         } catch (IOException _) {
             return true;
         }
@@ -91,10 +67,10 @@ final class LabApi {
         }
     }
 
-    private static String why(HttpResponse<String> answer) {
-        var why = body(answer).path("why").asText("");
+    private static String why(Answer answer) {
+        var why = answer.body().path("why").asText("");
         return why.isEmpty()
-                ? "HTTP %d: %s".formatted(answer.statusCode(), problem(answer))
+                ? "HTTP %d: %s".formatted(answer.status(), problem(answer))
                 : "not ready: " + why;
     }
 
@@ -103,35 +79,29 @@ final class LabApi {
      */
     static Optional<JsonNode> get(List<URI> apis, String path) {
         // On a busy machine the one that knows may be late.
-        var answer =
-                ask(QUICK, apis, path, Method.GET, "", new ArrayList<>())
-                        .orElseGet(() -> patiently(apis, path, Method.GET, ""));
-        return answer.statusCode() == 404
-                ? Optional.empty()
-                : Optional.of(parsed(accepted(answer)));
+        var reply =
+                ask(QUICK, apis, path, "GET", "", new ArrayList<>())
+                        .orElseGet(() -> patiently(apis, path, "GET", ""));
+        return reply.answer().status() == 404 ? Optional.empty() : Optional.of(parsed(reply));
     }
 
     /** Hands the same request to one node after the other until one takes it up. */
     static JsonNode post(List<URI> apis, String path, JsonNode body) {
-        return parsed(accepted(patiently(apis, path, Method.POST, body.toString())));
+        return parsed(patiently(apis, path, "POST", body.toString()));
     }
 
     /** Like {@link #post}; what is not there counts as deleted. */
     static void delete(List<URI> apis, String path) {
-        var answer = patiently(apis, path, Method.DELETE, "");
-        if (answer.statusCode() != 404) {
-            accepted(answer);
+        var reply = patiently(apis, path, "DELETE", "");
+        if (reply.answer().status() != 404) {
+            accepted(reply);
         }
     }
 
-    private enum Method {
-        GET,
-        POST,
-        DELETE
-    }
+    /** An answer, and the request that it belongs to. */
+    private record Reply(String method, URI uri, Answer answer) {}
 
-    private static HttpResponse<String> patiently(
-            List<URI> apis, String path, Method method, String body) {
+    private static Reply patiently(List<URI> apis, String path, String method, String body) {
         var failures = new ArrayList<String>();
         return ask(PATIENT, apis, path, method, body, failures)
                 .orElseThrow(() ->
@@ -149,111 +119,92 @@ final class LabApi {
      * @return what a node says that is not cut off; else, unless one was late, what another one
      *     last knew
      */
-    private static Optional<HttpResponse<String>> ask(
-            Asker asker,
+    private static Optional<Reply> ask(
+            Direct client,
             List<URI> apis,
             String path,
-            Method method,
+            String method,
             String body,
             List<String> failures) {
-        var old = Optional.<HttpResponse<String>>empty();
+        var old = Optional.<Reply>empty();
         boolean isLate = false;
         for (var api : apis) {
             try {
-                var answer =
-                        send(
-                                asker,
-                                request(asker, api, path)
-                                        .header("Content-Type", "application/json")
-                                        .method(
-                                                method.name(),
-                                                HttpRequest.BodyPublishers.ofString(body))
-                                        .build());
-                if (answer.statusCode() == 503) {
+                var uri = api.resolve(path);
+                var answer = send(client, method, uri, body);
+                var reply = Optional.of(new Reply(method, uri, answer));
+                if (answer.status() == 503) {
                     failures.add(api + ": " + shortened(answer));
-                } else if (isCurrent(answer)) {
-                    return Optional.of(answer);
+                } else if (answer.current()) {
+                    return reply;
                 } else {
-                    old = old.or(() -> Optional.of(answer));
+                    old = old.or(() -> reply);
                 }
             } catch (ConnectException | HttpConnectTimeoutException e) {
                 failures.add(api + ": not responding");
             } catch (IOException e) {
                 failures.add(api + ": " + e.getMessage());
                 isLate = e instanceof HttpTimeoutException || isLate;
-                if (method == Method.POST) {
+                if (method.equals("POST")) {
                     // The request may have been taken up, and another try could carry it out twice.
                     // To delete twice does no harm.
                     break;
                 }
             }
         }
-        return isLate && asker == QUICK ? Optional.empty() : old;
+        return isLate && client.equals(QUICK) ? Optional.empty() : old;
     }
 
-    /** Whether this is more than what a node that is cut off last knew. */
-    private static boolean isCurrent(HttpResponse<String> answer) {
-        return answer.headers().firstValue("Belay-Current").filter("false"::equals).isEmpty();
-    }
-
-    private static HttpRequest.Builder request(Asker asker, URI api, String path) {
-        return HttpRequest.newBuilder(api.resolve(path)).timeout(asker.limit());
-    }
-
-    private static HttpResponse<String> send(Asker asker, HttpRequest request) throws IOException {
+    private static Answer send(Direct client, String method, URI uri, String body)
+            throws IOException {
         try {
-            return asker.send(request);
+            return client.send(
+                    method,
+                    uri,
+                    Optional.of(new Content("application/json", body.getBytes(UTF_8))));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new LabException("interrupted", e);
         }
     }
 
-    private static HttpResponse<String> accepted(HttpResponse<String> answer) {
-        if (answer.statusCode() / 100 == 2) {
-            return answer;
+    private static Answer accepted(Reply reply) {
+        int status = reply.answer().status();
+        if (status / 100 == 2) {
+            return reply.answer();
         }
+        var hint =
+                status == 401
+                        ? " Lab commands cannot log in. Use belay login and belay vm, or start a new lab."
+                        : "";
         throw new LabException(
-                answer.request().method()
-                        + " "
-                        + answer.uri()
-                        + " was rejected ("
-                        + answer.statusCode()
-                        + "): "
-                        + problem(answer)
-                        + (answer.statusCode() == 401
-                                ? " Lab commands cannot log in. Use belay login and belay vm, or start a new lab."
-                                : ""));
+                "%s %s was rejected (%d): %s%s"
+                        .formatted(
+                                reply.method(),
+                                reply.uri(),
+                                status,
+                                problem(reply.answer()),
+                                hint));
     }
 
     /** What an RFC 9457 problem says, or the body as it is. */
-    private static String problem(HttpResponse<String> answer) {
-        var body = body(answer);
-        var title = body.path("title").asText("");
-        var detail = body.path("detail").asText("");
+    private static String problem(Answer answer) {
+        var title = answer.body().path("title").asText("");
+        var detail = answer.body().path("detail").asText("");
         var text = title + (title.isEmpty() || detail.isEmpty() ? "" : ": ") + detail;
         return text.isEmpty() ? shortened(answer) : text;
     }
 
-    /** The body as JSON; missing when it is none. */
-    private static JsonNode body(HttpResponse<String> answer) {
-        try {
-            return LabStore.JSON.readTree(answer.body());
-        } catch (JsonProcessingException e) {
-            return MissingNode.getInstance();
-        }
-    }
-
-    private static String shortened(HttpResponse<String> answer) {
-        var text = answer.body().strip().replaceAll("\\s+", " ");
+    private static String shortened(Answer answer) {
+        var text = answer.text().strip().replaceAll("\\s+", " ");
         return text.length() <= SHOWN ? text : text.substring(0, SHOWN) + "…";
     }
 
-    private static JsonNode parsed(HttpResponse<String> answer) {
-        try {
-            return LabStore.JSON.readTree(answer.body());
-        } catch (JsonProcessingException e) {
-            throw new LabException(answer.uri() + " did not return JSON: " + shortened(answer), e);
+    private static JsonNode parsed(Reply reply) {
+        var answer = accepted(reply);
+        if (answer.isMalformed()) {
+            throw new LabException(reply.uri() + " did not return JSON: " + shortened(answer));
         }
+        return answer.body();
     }
 }

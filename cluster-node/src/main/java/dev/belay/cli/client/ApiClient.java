@@ -3,6 +3,7 @@ package dev.belay.cli.client;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -73,12 +74,40 @@ public final class ApiClient implements AutoCloseable {
     public ApiClient(List<URI> nodes, Optional<String> token, Optional<SSLContext> trust) {
         this.nodes = new CopyOnWriteArrayList<>(nodes);
         this.token = token;
-        var builder =
-                HttpClient.newBuilder()
-                        .version(HttpClient.Version.HTTP_1_1)
-                        .connectTimeout(connecting(nodes.size() > 1, trust.isPresent()));
+        this.http = http(connecting(nodes.size() > 1, trust.isPresent()), trust);
+    }
+
+    private static HttpClient http(Duration connectTimeout, Optional<SSLContext> trust) {
+        var builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1);
         trust.ifPresent(builder::sslContext);
-        this.http = builder.build();
+        return builder.connectTimeout(connectTimeout).build();
+    }
+
+    /**
+     * Sends a request to one address, without a token, and leaves retries and errors to the caller.
+     * Each request has its own connection: a kept one could outlive the node, and reach its
+     * successor.
+     */
+    public record Direct(Duration connectTimeout, Duration timeout, Optional<SSLContext> trust) {
+        public Direct(Duration connectTimeout, Duration timeout) {
+            this(connectTimeout, timeout, Optional.empty());
+        }
+
+        public Answer get(URI uri) throws IOException, InterruptedException {
+            return send("GET", uri, Optional.empty());
+        }
+
+        public Answer send(String method, URI uri, Optional<Content> content)
+                throws IOException, InterruptedException {
+            var request = request(uri, method, content, timeout, Optional.empty());
+            var client = http(connectTimeout, trust);
+            try {
+                var response = client.send(request, BodyHandlers.ofString());
+                return Answer.of(response.statusCode(), response.body(), isCurrent(response));
+            } finally {
+                client.shutdownNow();
+            }
+        }
     }
 
     static Duration connecting(boolean hasOthers, boolean isSecure) {
@@ -87,10 +116,22 @@ public final class ApiClient implements AutoCloseable {
 
     /**
      * @param text the answer as it came
-     * @param body the same, parsed
+     * @param body the same, parsed; missing if it is empty or not JSON
      * @param current false: only what the node last knew; it may be cut off from those that decide
      */
-    public record Answer(int status, String text, JsonNode body, boolean current) {}
+    public record Answer(int status, String text, JsonNode body, boolean current) {
+        private static Answer of(int status, String text, boolean current) {
+            try {
+                return new Answer(status, text, MAPPER.readTree(text), current);
+            } catch (JsonProcessingException _) {
+                return new Answer(status, text, MissingNode.getInstance(), current);
+            }
+        }
+
+        public boolean isMalformed() {
+            return body.isMissingNode() && !text.isBlank();
+        }
+    }
 
     public Answer get(String path) throws InterruptedException {
         var answer = answer(send("GET", path, Optional.empty(), ANSWER, BodyHandlers.ofString()));
@@ -180,11 +221,7 @@ public final class ApiClient implements AutoCloseable {
     public byte[] bytes(String path) throws InterruptedException {
         var response = send("GET", path, Optional.empty(), ANSWER, BodyHandlers.ofByteArray());
         if (response.statusCode() >= 400) {
-            good(
-                    answer(
-                            response.statusCode(),
-                            new String(response.body(), StandardCharsets.UTF_8),
-                            true));
+            check(response.statusCode(), response.body());
         }
         return response.body();
     }
@@ -195,9 +232,9 @@ public final class ApiClient implements AutoCloseable {
             var builder = http.newWebSocketBuilder().connectTimeout(ANSWER);
             token.ifPresent(word -> builder.header("Authorization", "Bearer " + word));
             // ws for http, wss for https
-            var base = node.toString().replaceFirst("^http", "ws").replaceAll("/+$", "");
+            var uri = URI.create(url(node, path).replaceFirst("^http", "ws"));
             try {
-                return builder.buildAsync(URI.create(base + "/api/v1" + path), listener).get();
+                return builder.buildAsync(uri, listener).get();
             } catch (ExecutionException e) {
                 // The next node may do better; if none does, a plain question tells why.
             }
@@ -214,11 +251,7 @@ public final class ApiClient implements AutoCloseable {
         var response = send(method, path, Optional.empty(), ENDLESS, BodyHandlers.ofInputStream());
         if (response.statusCode() != 200) {
             try (var body = response.body()) {
-                good(
-                        answer(
-                                response.statusCode(),
-                                new String(body.readAllBytes(), StandardCharsets.UTF_8),
-                                true));
+                check(response.statusCode(), body.readAllBytes());
             }
         }
         return new BufferedReader(new InputStreamReader(response.body(), StandardCharsets.UTF_8));
@@ -268,7 +301,8 @@ public final class ApiClient implements AutoCloseable {
         var last = Optional.<HttpResponse<T>>empty();
         for (var node : nodes) {
             try {
-                var response = exchange(request(node, method, path, content, time, token), handler);
+                var uri = URI.create(url(node, path));
+                var response = exchange(request(uri, method, content, time, token), handler);
                 // A node without a quorum cannot answer, or only with what it last knew; another
                 // one may. Only questions are asked again.
                 boolean knows = !BUSY.contains(response.statusCode()) && isCurrent(response);
@@ -314,20 +348,20 @@ public final class ApiClient implements AutoCloseable {
         }
     }
 
-    public static HttpRequest request(
-            URI node,
+    private static String url(URI node, String path) {
+        return node.toString().replaceAll("/+$", "") + "/api/v1" + path;
+    }
+
+    static HttpRequest request(
+            URI uri,
             String method,
-            String path,
             Optional<Content> content,
             Duration time,
             Optional<String> token) {
-        var base = node.toString().replaceAll("/+$", "");
         var publisher =
                 content.map(c -> BodyPublishers.ofByteArray(c.bytes()))
                         .orElseGet(BodyPublishers::noBody);
-        var request =
-                HttpRequest.newBuilder(URI.create(base + "/api/v1" + path))
-                        .method(method, publisher);
+        var request = HttpRequest.newBuilder(uri).method(method, publisher);
         if (!time.equals(ENDLESS)) {
             request.timeout(time);
         }
@@ -345,13 +379,17 @@ public final class ApiClient implements AutoCloseable {
     }
 
     private static Answer answer(int status, String text, boolean current) {
-        try {
-            return new Answer(status, text, MAPPER.readTree(text), current);
-        } catch (JsonProcessingException e) {
+        var answer = Answer.of(status, text, current);
+        if (answer.isMalformed()) {
             throw new CliException(
                     "The response is not JSON (HTTP status %d).".formatted(status),
                     "Check the address. Another program may be listening on that port.");
         }
+        return answer;
+    }
+
+    private static void check(int status, byte[] body) {
+        good(answer(status, new String(body, StandardCharsets.UTF_8), true));
     }
 
     private static Answer good(Answer answer) {

@@ -19,9 +19,8 @@ import org.junit.jupiter.api.Test;
 class ApiClientTest {
     private static Optional<Duration> timeout(Duration time) {
         return ApiClient.request(
-                        URI.create("http://127.0.0.1:7350"),
+                        URI.create("http://127.0.0.1:7350/api/v1/events/stream"),
                         "GET",
-                        "/events/stream",
                         Optional.empty(),
                         time,
                         Optional.empty())
