@@ -1,8 +1,11 @@
 package dev.belay.cli.access;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
@@ -10,7 +13,6 @@ import dev.belay.cli.common.Table;
 import dev.belay.cli.common.Target;
 import java.net.URI;
 import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -58,11 +60,10 @@ public final class AccountCommands {
                 "Once an account exists, everyone except root on the server must log in."
             },
             mixinStandardHelpOptions = true)
-    public static final class UserCommand {
-        @Mixin private final Target target;
+    public static final class UserCommand extends ApiCommand {
 
         public UserCommand(Environment environment) {
-            target = new Target(environment);
+            super(environment);
         }
 
         @Command(
@@ -82,10 +83,9 @@ public final class AccountCommands {
 
         /** Scripts read the invitation from stdout, so the hint goes to stderr. */
         private static void invite(Session session, String name, JsonNode user) {
-            session.out()
-                    .println(
-                            "%s can use this invitation once, within 24 hours:  belay login %s %s"
-                                    .formatted(name, address(user), user.path("word").asText()));
+            session.println(
+                    "%s can use this invitation once, within 24 hours:  belay login %s %s"
+                            .formatted(name, address(user), user.path("word").asText()));
             session.out().flush();
             session.report(
                     "Or choose 'Use an invitation code' in the web console: %s/"
@@ -124,12 +124,11 @@ public final class AccountCommands {
         private static void tellWhere(Session session, JsonNode here) {
             var api = here.path("loginAt").asText("");
             if (!api.isEmpty()) {
-                session.out()
-                        .println(
-                                "Users log in at %s. The fingerprint of the certificate is %s"
-                                        .formatted(
-                                                URI.create(api).getRawAuthority(),
-                                                here.path("certificate").asText()));
+                session.println(
+                        "Users log in at %s. The fingerprint of the certificate is %s"
+                                .formatted(
+                                        URI.create(api).getRawAuthority(),
+                                        here.path("certificate").asText()));
             }
         }
 
@@ -145,15 +144,14 @@ public final class AccountCommands {
             name = "token",
             description = "Manage API tokens, each with a role and an expiration time.",
             mixinStandardHelpOptions = true)
-    public static final class TokenCommand {
-        @Mixin private final Target target;
+    public static final class TokenCommand extends ApiCommand {
 
         @Spec
         @SuppressWarnings("NullAway.Init") // picocli sets it
         private CommandSpec spec;
 
         public TokenCommand(Environment environment) {
-            target = new Target(environment);
+            super(environment);
         }
 
         @Command(
@@ -188,17 +186,7 @@ public final class AccountCommands {
         int list() {
             return target.run(session -> {
                 var answer = session.client().get("/tokens");
-                session.print(
-                        answer,
-                        () ->
-                                Table.print(
-                                        session.out(),
-                                        answer.body(),
-                                        "name",
-                                        "role",
-                                        "vms",
-                                        "end",
-                                        "expired"));
+                session.printTable(answer, "name", "role", "vms", "end", "expired");
             });
         }
 
@@ -210,11 +198,7 @@ public final class AccountCommands {
 
     private static int remove(Target target, String path, String name) {
         return target.run(session -> {
-            var answer =
-                    session.client()
-                            .change(
-                                    "DELETE",
-                                    path + URLEncoder.encode(name, StandardCharsets.UTF_8));
+            var answer = session.client().change("DELETE", path + URLEncoder.encode(name, UTF_8));
             session.printLine(answer, () -> name + " was removed.");
         });
     }

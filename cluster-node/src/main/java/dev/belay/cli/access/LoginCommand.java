@@ -7,6 +7,7 @@ import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Access;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Logins;
+import dev.belay.cli.common.Table;
 import dev.belay.cli.common.Target;
 import dev.belay.http.Fingerprint;
 import dev.belay.tls.Trust;
@@ -24,7 +25,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.Callable;
-import java.util.stream.Collectors;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -222,8 +222,7 @@ public final class LoginCommand implements Callable<Integer> {
 
     /** Names somebody and their role, as in "ada, operator of web*". */
     static String who(JsonNode session) {
-        var vms = session.path("vms").valueStream().map(JsonNode::asText);
-        var names = vms.collect(Collectors.joining(", "));
+        var names = Table.joined(session.path("vms"));
         return "%s, %s%s"
                 .formatted(
                         session.path("name").asText(),

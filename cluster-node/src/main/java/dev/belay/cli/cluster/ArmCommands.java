@@ -3,14 +3,13 @@ package dev.belay.cli.cluster;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
-import dev.belay.cli.common.Target;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
@@ -24,8 +23,7 @@ public final class ArmCommands {
             description =
                     "Suspend automatic failover. Until the time expires, no server is fenced and no VM is restarted on another server.",
             mixinStandardHelpOptions = true)
-    public static final class Disarm implements Callable<Integer> {
-        @Mixin private final Target target;
+    public static final class Disarm extends ApiCommand implements Callable<Integer> {
 
         @Spec
         @SuppressWarnings("NullAway.Init") // picocli sets it
@@ -46,7 +44,7 @@ public final class ArmCommands {
         private String reason = "";
 
         public Disarm(Environment environment) {
-            target = new Target(environment);
+            super(environment);
         }
 
         @Override
@@ -68,11 +66,10 @@ public final class ArmCommands {
             name = "arm",
             description = "Resume automatic failover before the disarm period expires.",
             mixinStandardHelpOptions = true)
-    public static final class Arm implements Callable<Integer> {
-        @Mixin private final Target target;
+    public static final class Arm extends ApiCommand implements Callable<Integer> {
 
         public Arm(Environment environment) {
-            target = new Target(environment);
+            super(environment);
         }
 
         @Override

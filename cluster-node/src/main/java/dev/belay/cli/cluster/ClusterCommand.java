@@ -1,22 +1,21 @@
 package dev.belay.cli.cluster;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient.Answer;
 import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
-import dev.belay.cli.common.Target;
 import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -25,14 +24,13 @@ import picocli.CommandLine.Parameters;
         name = "cluster",
         description = "Manage cluster traffic encryption and node keys.",
         mixinStandardHelpOptions = true)
-public final class ClusterCommand {
+public final class ClusterCommand extends ApiCommand {
+    private static final String ENCRYPTION = "/cluster/encryption";
     private static final Duration PAUSE = Duration.ofMillis(250);
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-    @Mixin private final Target target;
-
     public ClusterCommand(Environment environment) {
-        target = new Target(environment);
+        super(environment);
     }
 
     @Command(
@@ -56,15 +54,8 @@ public final class ClusterCommand {
                         "Add --off, then turn encryption on again once the node is back.");
             }
             var start = System.nanoTime();
-            session.client()
-                    .change(
-                            off ? "DELETE" : "POST",
-                            "/cluster/encryption"
-                                    + lostKey.map(node ->
-                                                    "?lostKey="
-                                                            + URLEncoder.encode(
-                                                                    node, StandardCharsets.UTF_8))
-                                            .orElse(""));
+            var query = lostKey.map(node -> "?lostKey=" + URLEncoder.encode(node, UTF_8));
+            session.client().change(off ? "DELETE" : "POST", ENCRYPTION + query.orElse(""));
             var answer = await(session, start, off ? ClusterCommand::isOff : ClusterCommand::isOn);
             session.printLine(answer, () -> outcome(answer.body(), off, elapsed(start)));
         });
@@ -80,25 +71,17 @@ public final class ClusterCommand {
     int newKey(@Parameters(paramLabel = "<node>", description = "Node name") String node) {
         return target.run(session -> {
             var start = System.nanoTime();
-            var before = key(session.client().get("/cluster/encryption"), node);
+            var before = key(session.client().get(ENCRYPTION), node);
             session.client()
-                    .change(
-                            "POST",
-                            "/servers/"
-                                    + URLEncoder.encode(node, StandardCharsets.UTF_8)
-                                    + "/new-key");
+                    .change("POST", "/servers/" + URLEncoder.encode(node, UTF_8) + "/new-key");
             session.report(
                     "Distributing the new key to the other nodes. This takes a few seconds …");
             while (true) {
-                var answer = session.client().get("/cluster/encryption");
+                var answer = session.client().get(ENCRYPTION);
                 if (!key(answer, node).equals(before)) {
-                    session.print(
-                            answer,
-                            () ->
-                                    session.out()
-                                            .printf(
-                                                    "%s has a new key (%d s).%n",
-                                                    node, elapsed(start).toSeconds()));
+                    long seconds = elapsed(start).toSeconds();
+                    session.printLine(
+                            answer, () -> "%s has a new key (%d s).".formatted(node, seconds));
                     return;
                 }
                 if (elapsed(start).compareTo(PATIENCE) >= 0) {
@@ -126,7 +109,7 @@ public final class ClusterCommand {
             throws InterruptedException {
         var told = "";
         while (true) {
-            var answer = session.client().get("/cluster/encryption");
+            var answer = session.client().get(ENCRYPTION);
             boolean isAllThere =
                     answer.body().path("nodes").valueStream().allMatch(ClusterCommand::answers);
             // Who is off follows when it is back; the others are as far as they get without it.
@@ -212,9 +195,7 @@ public final class ClusterCommand {
     private static String join(List<String> names) {
         return names.size() < 2
                 ? String.join("", names)
-                : names.subList(0, names.size() - 1).stream().collect(Collectors.joining(", "))
-                        + " and "
-                        + names.getLast();
+                : String.join(", ", names.subList(0, names.size() - 1)) + " and " + names.getLast();
     }
 
     private static Duration elapsed(long start) {
@@ -227,17 +208,11 @@ public final class ClusterCommand {
             mixinStandardHelpOptions = true)
     int keys() {
         return target.run(session -> {
-            var answer = session.client().get("/cluster/encryption");
+            var answer = session.client().get(ENCRYPTION);
+            var nodes = answer.body().path("nodes");
             session.print(
                     answer,
-                    () ->
-                            Table.print(
-                                    session.out(),
-                                    answer.body().path("nodes"),
-                                    "name",
-                                    "key",
-                                    "encrypted",
-                                    "closed"));
+                    () -> Table.print(session.out(), nodes, "name", "key", "encrypted", "closed"));
         });
     }
 }

@@ -46,7 +46,7 @@ public final class Access {
     /**
      * @param login the word of a login at that node: it comes before the machine's own token
      */
-    public Optional<String> token(Optional<String> login) {
+    Optional<String> token(Optional<String> login) {
         var word = variable("BELAY_TOKEN").filter(_ -> tokenFile.isEmpty());
         return word.isPresent()
                 ? word.map(text -> word(text, "the variable BELAY_TOKEN"))
@@ -75,7 +75,7 @@ public final class Access {
     }
 
     /** The options by which the user got in, so that a command that is suggested has them, too. */
-    public String typed() {
+    String typed() {
         return tokenFile.map(file -> " --token-file " + file).orElse("")
                 + caFile.map(file -> " --ca-file " + file).orElse("");
     }

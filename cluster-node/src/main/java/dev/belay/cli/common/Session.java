@@ -29,7 +29,16 @@ public record Session(ApiClient client, boolean json, PrintWriter out, PrintWrit
 
     /** Like {@link #print}, for one readable line. */
     public void printLine(ApiClient.Answer answer, Supplier<String> line) {
-        print(answer, () -> out.println(line.get()));
+        print(answer, () -> println(line.get()));
+    }
+
+    /** Like {@link #print}, for a table of the answer's elements. */
+    public void printTable(ApiClient.Answer answer, String... columns) {
+        print(answer, () -> Table.print(out, answer.body(), columns));
+    }
+
+    public void println(String line) {
+        out.println(line);
     }
 
     /** Prints a line on stderr at once. */

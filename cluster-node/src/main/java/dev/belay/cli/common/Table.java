@@ -97,4 +97,9 @@ public final class Table {
             case BINARY, NUMBER, POJO, STRING -> value.asText();
         };
     }
+
+    /** Joins the texts in a JSON array. */
+    public static String joined(JsonNode texts) {
+        return String.join(", ", texts.valueStream().map(JsonNode::asText).toList());
+    }
 }

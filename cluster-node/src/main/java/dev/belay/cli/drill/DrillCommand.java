@@ -5,16 +5,15 @@ import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Answer;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
-import dev.belay.cli.common.Target;
 import dev.belay.cli.status.StatusCommands;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -32,13 +31,11 @@ import picocli.CommandLine.Spec;
             "Without <server>, shows the latest results and the drill schedule."
         },
         mixinStandardHelpOptions = true)
-public final class DrillCommand implements Callable<Integer> {
+public final class DrillCommand extends ApiCommand implements Callable<Integer> {
     private static final Duration PAUSE = Duration.ofMillis(500);
 
     /** Longer than a node watches a drill. */
     private static final Duration PATIENCE = Duration.ofMinutes(5);
-
-    @Mixin private final Target target;
 
     @Spec
     @SuppressWarnings("NullAway.Init") // picocli sets it
@@ -69,7 +66,7 @@ public final class DrillCommand implements Callable<Integer> {
     private boolean switchOff;
 
     public DrillCommand(Environment environment) {
-        target = new Target(environment);
+        super(environment);
     }
 
     @Override
@@ -111,12 +108,8 @@ public final class DrillCommand implements Callable<Integer> {
             if (session.client().get("/overview").body().path("node").asText().equals(server)) {
                 session.client().askAnother();
             }
-            var over =
-                    untilOver(
-                            session,
-                            path,
-                            session.client()
-                                    .change("POST", path + (switchOff ? "?switchOff=true" : "")));
+            var query = switchOff ? "?switchOff=true" : "";
+            var over = untilOver(session, path, session.client().change("POST", path + query));
             var result = over.body().path("sentence").asText() + ".";
             session.print(over, () -> tell(session.out(), over.body()));
             if (!over.body().path("asForecast").asBoolean()) {
@@ -124,7 +117,7 @@ public final class DrillCommand implements Callable<Integer> {
                         result, "For the failover timeline: belay vm failovers <name>");
             }
             if (!session.json()) {
-                session.out().println(result);
+                session.println(result);
             }
         });
     }

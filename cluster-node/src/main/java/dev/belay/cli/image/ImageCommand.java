@@ -3,14 +3,13 @@ package dev.belay.cli.image;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
-import dev.belay.cli.common.Target;
 import java.nio.file.Path;
 import java.util.Optional;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -19,13 +18,11 @@ import picocli.CommandLine.Parameters;
         name = "image",
         description = "Manage disk images and ISOs, which are replicated to all servers.",
         mixinStandardHelpOptions = true)
-public final class ImageCommand {
+public final class ImageCommand extends ApiCommand {
     private static final String NAME = "Image name";
 
-    @Mixin private final Target target;
-
     public ImageCommand(Environment environment) {
-        target = new Target(environment);
+        super(environment);
     }
 
     @Command(
@@ -58,7 +55,7 @@ public final class ImageCommand {
             var result =
                     "%s was imported on server %s and will be replicated to the other servers. To check progress: belay image list"
                             .formatted(done.name(), done.server());
-            session.out().println(session.json() ? done.text() : result);
+            session.println(session.json() ? done.text() : result);
         });
     }
 
@@ -80,9 +77,8 @@ public final class ImageCommand {
                     answer,
                     () -> {
                         if (answer.body().isEmpty()) {
-                            session.out()
-                                    .println(
-                                            "There are no images. To add one: belay image add <file>");
+                            session.println(
+                                    "There are no images. To add one: belay image add <file>");
                             return;
                         }
                         Table.print(
@@ -93,22 +89,20 @@ public final class ImageCommand {
                                 "sizeMiB",
                                 "servers",
                                 "vms");
-                        answer.body()
-                                .forEach(image ->
-                                        image.path("lacking")
-                                                .forEach(lack -> tellLack(session, image, lack)));
+                        for (var image : answer.body()) {
+                            image.path("lacking").forEach(lack -> tellLack(session, image, lack));
+                        }
                     });
         });
     }
 
     private static void tellLack(Session session, JsonNode image, JsonNode lack) {
-        session.out()
-                .println(
-                        "%s does not have %s yet: %s"
-                                .formatted(
-                                        lack.path("server").asText(),
-                                        image.path("name").asText(),
-                                        lack.path("why").asText()));
+        session.println(
+                "%s does not have %s yet: %s"
+                        .formatted(
+                                lack.path("server").asText(),
+                                image.path("name").asText(),
+                                lack.path("why").asText()));
     }
 
     @Command(

@@ -6,18 +6,15 @@ import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Answer;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.cluster.ArmCommands;
+import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
-import dev.belay.cli.common.Target;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Collectors;
-import java.util.stream.StreamSupport;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -26,11 +23,10 @@ import picocli.CommandLine.Parameters;
         name = "server",
         description = "Manage the cluster's servers and witnesses.",
         mixinStandardHelpOptions = true)
-public final class ServerCommand {
-    @Mixin private final Target target;
+public final class ServerCommand extends ApiCommand {
 
     public ServerCommand(Environment environment) {
-        target = new Target(environment);
+        super(environment);
     }
 
     @Command(description = "List all nodes.", mixinStandardHelpOptions = true)
@@ -49,11 +45,11 @@ public final class ServerCommand {
             session.print(
                     answer,
                     () -> {
-                        notice.ifPresent(session.out()::println);
-                        open(answer.body()).ifPresent(session.out()::println);
-                        clocks(answer.body()).forEach(session.out()::println);
-                        cutOff(answer.body()).forEach(session.out()::println);
-                        votes(answer.body()).ifPresent(session.out()::println);
+                        notice.ifPresent(session::println);
+                        open(answer.body()).ifPresent(session::println);
+                        clocks(answer.body()).forEach(session::println);
+                        cutOff(answer.body()).forEach(session::println);
+                        votes(answer.body()).ifPresent(session::println);
                         Table.print(
                                 session.out(),
                                 answer.body(),
@@ -76,18 +72,12 @@ public final class ServerCommand {
 
     /** Adds to each node how it speaks to the others. */
     private static void speech(JsonNode nodes, JsonNode encryption) {
-        encryption
-                .path("nodes")
-                .forEach(told ->
-                        nodes.valueStream()
-                                .filter(node -> node.path("name").equals(told.path("name")))
-                                .forEach(node ->
-                                        ((ObjectNode) node)
-                                                .put(
-                                                        "traffic",
-                                                        told.path("encrypted").asBoolean()
-                                                                ? "encrypted"
-                                                                : "plaintext")));
+        for (var told : encryption.path("nodes")) {
+            var traffic = told.path("encrypted").asBoolean() ? "encrypted" : "plaintext";
+            nodes.valueStream()
+                    .filter(node -> node.path("name").equals(told.path("name")))
+                    .forEach(node -> ((ObjectNode) node).put("traffic", traffic));
+        }
     }
 
     /** A warning about nodes whose API answers anybody. */
@@ -138,7 +128,7 @@ public final class ServerCommand {
 
     /** A warning for each clock that is far from that of the node that answers. */
     private static List<String> clocks(JsonNode nodes) {
-        return StreamSupport.stream(nodes.spliterator(), false)
+        return nodes.valueStream()
                 .filter(node -> node.path("clockAheadSeconds").isNumber())
                 .map(node -> {
                     long ahead = node.path("clockAheadSeconds").asLong();
@@ -160,13 +150,10 @@ public final class ServerCommand {
     int add() {
         return target.run(session -> {
             var answer = session.client().change("POST", "/servers");
+            var ticket = answer.body();
+            var words = ticket.path("address").asText() + " " + ticket.path("token").asText();
             session.printLine(
-                    answer,
-                    () ->
-                            "On the new machine, within an hour:  belay join %s %s"
-                                    .formatted(
-                                            answer.body().path("address").asText(),
-                                            answer.body().path("token").asText()));
+                    answer, () -> "On the new machine, within an hour:  belay join " + words);
         });
     }
 
@@ -179,17 +166,9 @@ public final class ServerCommand {
     int remove(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
             var answer = session.client().change("DELETE", ApiPaths.server(name));
+            var rest = Table.joined(answer.body().path("nodes"));
             session.printLine(
-                    answer,
-                    () ->
-                            "%s was removed. Remaining cluster nodes: %s"
-                                    .formatted(
-                                            name,
-                                            answer.body()
-                                                    .path("nodes")
-                                                    .valueStream()
-                                                    .map(JsonNode::asText)
-                                                    .collect(Collectors.joining(", "))));
+                    answer, () -> name + " was removed. Remaining cluster nodes: " + rest);
         });
     }
 
@@ -247,24 +226,12 @@ public final class ServerCommand {
                             description = "Maximum time to wait. Default: ${DEFAULT-VALUE}")
                     int timeout) {
         return target.run(session -> {
-            var answer =
-                    session.client()
-                            .change(
-                                    "POST",
-                                    ApiPaths.server(name)
-                                            + "/maintenance"
-                                            + (restart ? "?restartVms=true" : ""));
-            tell(
-                    session,
-                    noWait
-                            ? answer
-                            : new EvacuationProgress(
-                                            session,
-                                            ApiPaths.server(name),
-                                            name,
-                                            restart,
-                                            Duration.ofSeconds(timeout))
-                                    .untilEmpty());
+            var path = ApiPaths.server(name);
+            var query = restart ? "?restartVms=true" : "";
+            var answer = session.client().change("POST", path + "/maintenance" + query);
+            var limit = Duration.ofSeconds(timeout);
+            var progress = new EvacuationProgress(session, path, name, restart, limit);
+            tell(session, noWait ? answer : progress.untilEmpty());
         });
     }
 
@@ -311,29 +278,23 @@ public final class ServerCommand {
         return target.run(session -> {
             tell(session, session.client().change("POST", ApiPaths.server(name) + "/readmit"));
             if (!session.json()) {
-                session.out().println("Now start the node. It will catch up automatically.");
+                session.println("Now start the node. It will catch up automatically.");
             }
         });
     }
 
     private static void tell(Session session, Answer answer) {
         var body = answer.body();
-        session.printLine(
-                answer,
-                () ->
-                        "%s: %s. %s"
-                                .formatted(
-                                        body.path("name").asText(),
-                                        body.path("state").asText(),
-                                        body.path("explanation").asText()));
+        var name = body.path("name").asText();
+        var state = body.path("state").asText() + ". " + body.path("explanation").asText();
+        session.printLine(answer, () -> name + ": " + state);
         if (!session.json()) {
             if (body.path("needed").asBoolean() && !body.path("maintenance").isNull()) {
-                session.out()
-                        .println(
-                                "WARNING: do not power off %s yet. The cluster would lose quorum and pause all VMs."
-                                        .formatted(body.path("name").asText()));
+                session.println(
+                        "WARNING: do not power off %s yet. The cluster would lose quorum and pause all VMs."
+                                .formatted(name));
             }
-            warnings(body.path("maintenance")).forEach(session.out()::println);
+            warnings(body.path("maintenance")).forEach(session::println);
         }
     }
 

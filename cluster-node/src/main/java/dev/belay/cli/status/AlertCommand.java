@@ -2,18 +2,16 @@ package dev.belay.cli.status;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
-import dev.belay.cli.common.Target;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 
 /** {@code belay alert}. */
 @Command(name = "alert", description = "Test alert delivery.", mixinStandardHelpOptions = true)
-public final class AlertCommand {
-    @Mixin private final Target target;
+public final class AlertCommand extends ApiCommand {
 
     public AlertCommand(Environment environment) {
-        target = new Target(environment);
+        super(environment);
     }
 
     @Command(
@@ -27,21 +25,9 @@ public final class AlertCommand {
                         "No alert channel is configured on this node.",
                         "Set belay.alerts.mail, command or webhook in its belay.conf, and restart it.");
             }
-            session.print(
-                    answer,
-                    () ->
-                            answer.body()
-                                    .forEach(way ->
-                                            session.out()
-                                                    .println(
-                                                            "%s: %s"
-                                                                    .formatted(
-                                                                            way.path("way")
-                                                                                    .asText(),
-                                                                            outcome(way)))));
-            if (answer.body()
-                    .valueStream()
-                    .anyMatch(way -> !way.path("fault").asText().isEmpty())) {
+            var ways = answer.body();
+            session.print(answer, () -> ways.forEach(way -> session.println(line(way))));
+            if (ways.valueStream().anyMatch(way -> !way.path("fault").asText().isEmpty())) {
                 throw new CliException(
                         "An alert channel failed.",
                         "Fix it on all nodes, because any of them may send alerts. If a webhook rejects the payload, set belay.alerts.webhook-format.");
@@ -49,10 +35,11 @@ public final class AlertCommand {
         });
     }
 
-    private static String outcome(JsonNode way) {
+    private static String line(JsonNode way) {
         var fault = way.path("fault").asText();
         // Nodes of earlier releases do not tell it.
         var said = way.path("said").asText();
-        return !fault.isEmpty() ? fault : said.isEmpty() ? "sent" : "sent to " + said;
+        var outcome = !fault.isEmpty() ? fault : said.isEmpty() ? "sent" : "sent to " + said;
+        return way.path("way").asText() + ": " + outcome;
     }
 }

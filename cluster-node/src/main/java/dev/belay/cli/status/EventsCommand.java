@@ -4,10 +4,10 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
-import dev.belay.cli.common.Target;
 import java.io.IOException;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
@@ -17,7 +17,6 @@ import java.util.OptionalLong;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -26,12 +25,10 @@ import picocli.CommandLine.Parameters;
         name = "events",
         description = "Show or follow cluster events.",
         mixinStandardHelpOptions = true)
-public final class EventsCommand implements Callable<Integer> {
+public final class EventsCommand extends ApiCommand implements Callable<Integer> {
     private static final String ASKED = "Asked";
     private static final int PAGE = 500;
     private static final Duration PAUSE = Duration.ofSeconds(1);
-
-    @Mixin private final Target target;
 
     @Option(
             names = "--from",
@@ -60,7 +57,7 @@ public final class EventsCommand implements Callable<Integer> {
     private @Nullable String name;
 
     public EventsCommand(Environment environment) {
-        target = new Target(environment);
+        super(environment);
     }
 
     @Override
@@ -122,7 +119,7 @@ public final class EventsCommand implements Callable<Integer> {
         var text = line.substring("data:".length()).strip();
         var event = ApiClient.MAPPER.readTree(text);
         if (session.json()) {
-            session.out().println(text);
+            session.println(text);
         } else {
             print(session, event);
         }
@@ -147,18 +144,17 @@ public final class EventsCommand implements Callable<Integer> {
             object.remove("type");
             object.remove("at");
         }
-        session.out()
-                .println(
-                        "%6d  %s  %s %s  %s  %s"
-                                .formatted(
-                                        event.path("offset").asLong(),
-                                        Table.text(event.path("at")),
-                                        event.path("kind").asText(),
-                                        event.path("name").asText(),
-                                        event.path("event").path("type").asText(),
-                                        event.path("event").path("type").asText().equals(ASKED)
-                                                ? asked(event.path("event"))
-                                                : fields.isEmpty() ? "" : Table.text(fields))
-                                .stripTrailing());
+        session.println(
+                "%6d  %s  %s %s  %s  %s"
+                        .formatted(
+                                event.path("offset").asLong(),
+                                Table.text(event.path("at")),
+                                event.path("kind").asText(),
+                                event.path("name").asText(),
+                                event.path("event").path("type").asText(),
+                                event.path("event").path("type").asText().equals(ASKED)
+                                        ? asked(event.path("event"))
+                                        : fields.isEmpty() ? "" : Table.text(fields))
+                        .stripTrailing());
     }
 }

@@ -2,15 +2,15 @@ package dev.belay.cli.status;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
+import dev.belay.cli.common.Table;
 import dev.belay.cli.common.Target;
 import java.io.PrintWriter;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** {@code belay status} and {@code belay what-if}: what the page says, for a terminal. */
@@ -24,11 +24,10 @@ public final class StatusCommands {
                 "Exits with code 1 if action is required."
             },
             mixinStandardHelpOptions = true)
-    public static final class StatusCommand implements Callable<Integer> {
-        @Mixin private final Target target;
+    public static final class StatusCommand extends ApiCommand implements Callable<Integer> {
 
         public StatusCommand(Environment environment) {
-            target = new Target(environment);
+            super(environment);
         }
 
         @Override
@@ -54,8 +53,8 @@ public final class StatusCommands {
                 out.println(concern.path("title").asText());
                 line(out, "Why", concern.path("why").asText());
                 line(out, "What to do", concern.path("todo").asText());
-                line(out, "Down", names(concern.path("down")));
-                line(out, "Not protected", names(concern.path("unprotected")));
+                line(out, "Down", Table.joined(concern.path("down")));
+                line(out, "Not protected", Table.joined(concern.path("unprotected")));
             }
         }
 
@@ -63,10 +62,6 @@ public final class StatusCommands {
             if (!text.isEmpty()) {
                 out.println("  %s: %s".formatted(what, text));
             }
-        }
-
-        private static String names(JsonNode vms) {
-            return vms.valueStream().map(JsonNode::asText).collect(Collectors.joining(", "));
         }
     }
 
@@ -77,14 +72,13 @@ public final class StatusCommands {
                 "The prediction shows what Belay would decide. Times are the longest measured so far."
             },
             mixinStandardHelpOptions = true)
-    public static final class WhatIfCommand implements Callable<Integer> {
-        @Mixin private final Target target;
+    public static final class WhatIfCommand extends ApiCommand implements Callable<Integer> {
 
         @Parameters(paramLabel = "<node>", description = "Server or witness name")
         private String node = "";
 
         public WhatIfCommand(Environment environment) {
-            target = new Target(environment);
+            super(environment);
         }
 
         @Override

@@ -12,14 +12,12 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.ZoneId;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicInteger;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 import picocli.CommandLine.Spec;
 
 /** {@code belay vm backup}. */
@@ -35,12 +33,8 @@ import picocli.CommandLine.Spec;
             "'verify' checks one backup, or all backups in a directory, against their checksums. It works without a cluster. Exit codes: 0 intact, 1 damaged, 3 not verified (no checksums, or permission denied)."
         },
         mixinStandardHelpOptions = true)
-final class VmBackupCommand implements Callable<Integer> {
+final class VmBackupCommand extends VmSubcommand {
     private static final int NOT_VERIFIED = 3;
-
-    @ParentCommand
-    @SuppressWarnings("NullAway.Init") // picocli sets it
-    private VmCommand vm;
 
     @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
     @SuppressWarnings("NullAway.Init") // picocli sets it
@@ -107,15 +101,15 @@ final class VmBackupCommand implements Callable<Integer> {
             return verify(toVerify.get());
         }
         return switch (every) {
-            case "day" -> vm.target.run(this::plan);
-            case "never" -> vm.target.run(this::end);
-            default -> vm.target.run(this::saveNow);
+            case "day" -> run(this::plan);
+            case "never" -> run(this::end);
+            default -> run(this::saveNow);
         };
     }
 
     private int verify(Path folder) {
         var code = new AtomicInteger(Target.FAILED);
-        vm.target.run(session ->
+        run(session ->
                 code.set(
                         switch (new BackupCheck(session.err()).report(folder, session)) {
                             case INTACT -> 0;
@@ -160,7 +154,7 @@ final class VmBackupCommand implements Callable<Integer> {
                         answer.body()
                                 .valueStream()
                                 .filter(plan -> plan.path("vm").asText().equals(name))
-                                .forEach(plan -> session.out().println(inWords(plan))));
+                                .forEach(plan -> session.println(inWords(plan))));
     }
 
     private String inWords(JsonNode plan) {

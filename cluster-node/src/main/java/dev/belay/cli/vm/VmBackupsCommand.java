@@ -7,23 +7,18 @@ import java.io.PrintWriter;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code belay vm backups}. */
 @Command(
         name = "backups",
         description = "List backup schedules and their latest results.",
         mixinStandardHelpOptions = true)
-final class VmBackupsCommand implements Callable<Integer> {
-    @ParentCommand
-    @SuppressWarnings("NullAway.Init") // picocli sets it
-    private VmCommand vm;
+final class VmBackupsCommand extends VmSubcommand {
 
     @Override
     public Integer call() {
-        return vm.target.run(session -> {
+        return run(session -> {
             var answer = session.client().get("/backups");
             session.print(answer, () -> print(session.out(), answer.body()));
         });

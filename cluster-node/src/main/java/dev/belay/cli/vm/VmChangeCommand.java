@@ -2,20 +2,16 @@ package dev.belay.cli.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
-import dev.belay.cli.client.ApiClient.Answer;
 import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.client.ApiPaths;
-import dev.belay.cli.common.Session;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 import picocli.CommandLine.Spec;
 
 /** {@code belay vm change}. */
@@ -26,10 +22,7 @@ import picocli.CommandLine.Spec;
             "Changes that are visible to the guest require a stopped VM. Mirrored disks keep their data. If you remove one, its files are kept."
         },
         mixinStandardHelpOptions = true)
-final class VmChangeCommand implements Callable<Integer> {
-    @ParentCommand
-    @SuppressWarnings("NullAway.Init") // picocli sets it
-    private VmCommand vm;
+final class VmChangeCommand extends VmSubcommand {
 
     @Spec
     @SuppressWarnings("NullAway.Init") // picocli sets it
@@ -81,15 +74,10 @@ final class VmChangeCommand implements Callable<Integer> {
                     spec.commandLine(),
                     "Specify either -f <file>, or a VM name and the settings to change. Example: belay vm change web --memory 4096");
         }
-        return vm.target.run(session -> {
-            var answer =
-                    file.isPresent()
-                            ? whole(session, SpecFile.read(file.get()))
-                            : session.client()
-                                    .send(
-                                            "PATCH",
-                                            ApiPaths.vm(name.orElseThrow()),
-                                            Content.json(fields));
+        return run(session -> {
+            var content = file.isPresent() ? SpecFile.read(file.get()) : Content.json(fields);
+            var path = name.map(ApiPaths::vm).orElse("/vms");
+            var answer = session.client().send(file.isPresent() ? "PUT" : "PATCH", path, content);
             VmOutput.warn(session, answer.body());
             VmOutput.tell(session, answer);
         });
@@ -108,9 +96,5 @@ final class VmChangeCommand implements Callable<Integer> {
             disks.forEach((disk, size) -> sizes.addObject().put("name", disk).put("sizeMiB", size));
         }
         return fields;
-    }
-
-    private Answer whole(Session session, Content content) throws InterruptedException {
-        return session.client().send("PUT", name.map(ApiPaths::vm).orElse("/vms"), content);
     }
 }

@@ -7,10 +7,10 @@ import dev.belay.cli.client.ApiClient.Content;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
+import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
-import dev.belay.cli.common.Target;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
@@ -41,7 +41,7 @@ import picocli.CommandLine.TypeConversionException;
             VmTerminalCommand.class
         },
         mixinStandardHelpOptions = true)
-public final class VmCommand {
+public final class VmCommand extends ApiCommand {
     private static final String NAME = "VM name";
     private static final String DRIVE =
             "Drive name, as listed under 'cdroms' in the VM specification";
@@ -78,10 +78,8 @@ public final class VmCommand {
         }
     }
 
-    @Mixin final Target target;
-
     public VmCommand(Environment environment) {
-        target = new Target(environment);
+        super(environment);
     }
 
     /** Takes only epochs, as a file's name behind the option would be taken for its value. */
@@ -166,7 +164,7 @@ public final class VmCommand {
             }
             session.print(
                     new Answer(answer.status(), reached.toString(), reached, answer.current()),
-                    () -> reached.forEach(vm -> session.out().println(VmOutput.line(vm))));
+                    () -> reached.forEach(vm -> session.println(VmOutput.line(vm))));
         });
     }
 
@@ -240,17 +238,11 @@ public final class VmCommand {
             @Option(names = "--kill", description = "Hard reset, without a guest shutdown")
                     boolean kill,
             @Mixin WaitOptions waiting) {
-        return target.run(session ->
-                VmOutput.tell(
-                        session,
-                        waiting.afterShutdown(
-                                VmStatus.RUNS,
-                                session,
-                                name,
-                                session.client()
-                                        .change(
-                                                "POST",
-                                                ApiPaths.vm(name) + "/reboot?kill=" + kill))));
+        return target.run(session -> {
+            var answer =
+                    session.client().change("POST", ApiPaths.vm(name) + "/reboot?kill=" + kill);
+            VmOutput.tell(session, waiting.afterShutdown(VmStatus.RUNS, session, name, answer));
+        });
     }
 
     @Command(
@@ -270,13 +262,9 @@ public final class VmCommand {
                     Level level,
             @Mixin WaitOptions waiting) {
         return target.run(session -> {
-            var answer =
-                    session.client()
-                            .change(
-                                    "POST",
-                                    ApiPaths.vm(name)
-                                            + "/protect?level="
-                                            + level.name().toLowerCase(Locale.ROOT));
+            var path =
+                    ApiPaths.vm(name) + "/protect?level=" + level.name().toLowerCase(Locale.ROOT);
+            var answer = session.client().change("POST", path);
             VmOutput.tell(session, waiting.until(level.reached, session, name, answer));
         });
     }
@@ -380,14 +368,7 @@ public final class VmCommand {
             @Option(names = "--force", description = "Power off the VM first if it is running")
                     boolean force) {
         return target.run(session -> {
-            var mirrored =
-                    session.client()
-                            .find(ApiPaths.vm(name))
-                            .filter(vm ->
-                                    vm.body()
-                                            .path("disks")
-                                            .valueStream()
-                                            .anyMatch(VmCommand::isMirrored));
+            var mirrored = session.client().find(ApiPaths.vm(name)).filter(VmCommand::isMirrored);
             var answer = session.client().change("DELETE", ApiPaths.vm(name) + "?force=" + force);
             if (isGone(answer)) {
                 session.printLine(answer, () -> name + ": deleted.");
@@ -407,8 +388,8 @@ public final class VmCommand {
         return answer.body().path("state").asText().equals("Absent");
     }
 
-    private static boolean isMirrored(JsonNode disk) {
-        return disk.path("kind").asText().equalsIgnoreCase("mirrored");
+    private static boolean isMirrored(Answer vm) {
+        return VmStatus.of(vm.body()).diskKinds().stream().anyMatch("mirrored"::equalsIgnoreCase);
     }
 
     @Command(
@@ -450,7 +431,7 @@ public final class VmCommand {
                     answer,
                     () -> {
                         FailoverTimeline.print(session.out(), name, answer.body());
-                        failing.ifPresent(vm -> session.out().println(VmOutput.line(vm.body())));
+                        failing.ifPresent(vm -> session.println(VmOutput.line(vm.body())));
                     });
         });
     }

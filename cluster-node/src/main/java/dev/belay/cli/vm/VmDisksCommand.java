@@ -15,11 +15,9 @@ import java.nio.charset.Charset;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code belay vm disks}. */
 @Command(
@@ -29,10 +27,7 @@ import picocli.CommandLine.ParentCommand;
             "--remove deletes orphaned files (FREE in the list), which no VM uses or may still need."
         },
         mixinStandardHelpOptions = true)
-final class VmDisksCommand implements Callable<Integer> {
-    @ParentCommand
-    @SuppressWarnings("NullAway.Init") // picocli sets it
-    private VmCommand vm;
+final class VmDisksCommand extends VmSubcommand {
 
     @Parameters(arity = "0..1", paramLabel = "<name>", description = "Filter by VM name")
     private Optional<String> name = Optional.empty();
@@ -53,7 +48,7 @@ final class VmDisksCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        return vm.target.run(session -> {
+        return run(session -> {
             var answer = session.client().get("/disks");
             var all = answer.body().path("disks").valueStream().filter(this::isMeant).toList();
             if (remove) {
@@ -63,13 +58,12 @@ final class VmDisksCommand implements Callable<Integer> {
             } else {
                 session.print(of(answer, all), () -> print(session, all));
             }
-            answer.body()
-                    .path("silent")
-                    .forEach(silent ->
-                            session.err()
-                                    .println(
-                                            "Server %s is not responding, so its files are not included."
-                                                    .formatted(silent.asText())));
+            for (var silent : answer.body().path("silent")) {
+                session.err()
+                        .println(
+                                "Server %s is not responding, so its files are not included."
+                                        .formatted(silent.asText()));
+            }
         });
     }
 
@@ -88,7 +82,7 @@ final class VmDisksCommand implements Callable<Integer> {
 
     private static void print(Session session, List<JsonNode> files) {
         if (files.isEmpty()) {
-            session.out().println("No matching disk files.");
+            session.println("No matching disk files.");
             return;
         }
         var rows = ApiClient.MAPPER.createArrayNode().addAll(files);
@@ -110,11 +104,8 @@ final class VmDisksCommand implements Callable<Integer> {
     private void remove(Session session, List<JsonNode> files)
             throws IOException, InterruptedException {
         if (files.isEmpty()) {
-            session.out()
-                    .println(
-                            session.json()
-                                    ? "[]"
-                                    : "Nothing to remove: no matching file is orphaned.");
+            session.println(
+                    session.json() ? "[]" : "Nothing to remove: no matching file is orphaned.");
             return;
         }
         if (session.json() && !yes) {
@@ -133,17 +124,10 @@ final class VmDisksCommand implements Callable<Integer> {
         for (var file : files) {
             var path = file.path("path").asText();
             var server = file.path("server").asText();
-            var gone =
-                    session.client()
-                            .change(
-                                    "DELETE",
-                                    "/disks?server=%s&path=%s"
-                                            .formatted(
-                                                    ApiPaths.encoded(server),
-                                                    ApiPaths.encoded(path)));
-            removed.add(gone.body());
+            var query = "?server=" + ApiPaths.encoded(server) + "&path=" + ApiPaths.encoded(path);
+            removed.add(session.client().change("DELETE", "/disks" + query).body());
             if (!session.json()) {
-                session.out().println("Removed %s on %s.".formatted(path, server));
+                session.println("Removed %s on %s.".formatted(path, server));
             }
         }
         if (session.json()) {

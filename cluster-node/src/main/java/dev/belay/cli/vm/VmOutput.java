@@ -3,6 +3,7 @@ package dev.belay.cli.vm;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
 
@@ -39,7 +40,7 @@ final class VmOutput {
 
     static void printList(Session session, JsonNode vms) {
         if (vms.isEmpty()) {
-            session.out().println("There are no VMs yet. To create one: belay vm create -f <file>");
+            session.println("There are no VMs yet. To create one: belay vm create -f <file>");
             return;
         }
         Table.print(
@@ -68,13 +69,9 @@ final class VmOutput {
     }
 
     static String line(JsonNode vm) {
-        var state = vm.path("state").asText();
-        return "%s: %s. %s%s"
-                .formatted(
-                        vm.path("name").asText(),
-                        state,
-                        vm.path("explanation").asText(),
-                        state.equals("Raising") ? " The sync continues in the background." : "");
+        var status = VmStatus.of(vm);
+        var sync = status.state().equals("Raising") ? " The sync continues in the background." : "";
+        return "%s: %s. %s%s".formatted(status.name(), status.state(), status.explanation(), sync);
     }
 
     /** Adds a line for each VM that is not well, and for each of which only old news are known. */
@@ -84,13 +81,8 @@ final class VmOutput {
             boolean isUnwell =
                     vm.path("desired").asText().equals("RUNNING") && vm.path("trouble").isTextual();
             if (isOld || isUnwell) {
-                session.out()
-                        .println(
-                                "%s: %s"
-                                        .formatted(
-                                                vm.path("name").asText(),
-                                                vm.path(isOld ? "explanation" : "trouble")
-                                                        .asText()));
+                var why = vm.path(isOld ? "explanation" : "trouble").asText();
+                session.println(vm.path("name").asText() + ": " + why);
             }
         }
     }

@@ -17,12 +17,10 @@ import java.nio.file.Path;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code belay vm restore}. */
 @Command(
@@ -32,10 +30,7 @@ import picocli.CommandLine.ParentCommand;
             "If the VM still exists, use --replace to roll it back, or --as to create a second VM."
         },
         mixinStandardHelpOptions = true)
-final class VmRestoreCommand implements Callable<Integer> {
-    @ParentCommand
-    @SuppressWarnings("NullAway.Init") // picocli sets it
-    private VmCommand vm;
+final class VmRestoreCommand extends VmSubcommand {
 
     @Parameters(
             paramLabel = "<directory>",
@@ -80,7 +75,7 @@ final class VmRestoreCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        return vm.target.run(this::restore);
+        return run(this::restore);
     }
 
     private void restore(Session session) throws InterruptedException {

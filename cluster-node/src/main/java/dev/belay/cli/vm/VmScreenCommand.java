@@ -10,11 +10,9 @@ import java.net.BindException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code belay vm screen}. */
 @Command(
@@ -24,12 +22,8 @@ import picocli.CommandLine.ParentCommand;
             "After a failover, reconnect the VNC viewer."
         },
         mixinStandardHelpOptions = true)
-final class VmScreenCommand implements Callable<Integer> {
+final class VmScreenCommand extends VmSubcommand {
     private static final int MOST_WAITING = 8;
-
-    @ParentCommand
-    @SuppressWarnings("NullAway.Init") // picocli sets it
-    private VmCommand vm;
 
     @Parameters(paramLabel = "<name>", description = "VM name")
     @SuppressWarnings("NullAway.Init") // picocli sets it
@@ -44,7 +38,7 @@ final class VmScreenCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        return vm.target.run(session -> {
+        return run(session -> {
             var path = ApiPaths.vm(name) + "/screen";
             // Whoever has no screen hears so now, and not from a viewer.
             ConsoleRelay.hold(
@@ -53,10 +47,9 @@ final class VmScreenCommand implements Callable<Integer> {
                     new ByteArrayInputStream(new byte[0]),
                     OutputStream.nullOutputStream());
             try (var viewers = listen()) {
-                session.out()
-                        .println(
-                                "VNC for VM %s listening on 127.0.0.1:%d (press Ctrl-C to stop)."
-                                        .formatted(name, viewers.getLocalPort()));
+                session.println(
+                        "VNC for VM %s listening on 127.0.0.1:%d (press Ctrl-C to stop)."
+                                .formatted(name, viewers.getLocalPort()));
                 session.out().flush();
                 while (true) {
                     var viewer = viewers.accept();

@@ -5,20 +5,15 @@ import dev.belay.cli.client.CliException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code belay vm screenshot}. */
 @Command(
         name = "screenshot",
         description = "Save a screenshot of a VM.",
         mixinStandardHelpOptions = true)
-final class VmScreenshotCommand implements Callable<Integer> {
-    @ParentCommand
-    @SuppressWarnings("NullAway.Init") // picocli sets it
-    private VmCommand vm;
+final class VmScreenshotCommand extends VmSubcommand {
 
     @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
     @SuppressWarnings("NullAway.Init") // picocli sets it
@@ -33,7 +28,7 @@ final class VmScreenshotCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        return vm.target.run(session -> {
+        return run(session -> {
             var png = session.client().bytes(ApiPaths.vm(name) + "/screenshot");
             try {
                 Files.write(file, png);
@@ -42,7 +37,7 @@ final class VmScreenshotCommand implements Callable<Integer> {
                         "Cannot write %s.".formatted(file),
                         "Check that its directory exists, is writable and has free space.");
             }
-            session.out().println("Screenshot of VM %s saved to %s.".formatted(name, file));
+            session.println("Screenshot of VM %s saved to %s.".formatted(name, file));
         });
     }
 }

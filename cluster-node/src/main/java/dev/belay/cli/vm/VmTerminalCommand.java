@@ -6,10 +6,8 @@ import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.ParentCommand;
 
 /** {@code belay vm terminal}. */
 @Command(
@@ -19,13 +17,9 @@ import picocli.CommandLine.ParentCommand;
             "For earlier output, use belay vm logs."
         },
         mixinStandardHelpOptions = true)
-final class VmTerminalCommand implements Callable<Integer> {
+final class VmTerminalCommand extends VmSubcommand {
     /** Ctrl-], as of old: no guest needs it. */
     private static final int END = 0x1d;
-
-    @ParentCommand
-    @SuppressWarnings("NullAway.Init") // picocli sets it
-    private VmCommand vm;
 
     @Parameters(paramLabel = "<name>", description = "VM name")
     @SuppressWarnings("NullAway.Init") // picocli sets it
@@ -33,7 +27,7 @@ final class VmTerminalCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        return vm.target.run(session -> {
+        return run(session -> {
             session.report(
                     "Attaching to the serial console of %s. Press Ctrl-] to detach."
                             .formatted(name));

@@ -1,0 +1,16 @@
+package dev.belay.cli.vm;
+
+import dev.belay.cli.common.Target;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.ParentCommand;
+
+/** A subcommand of {@code belay vm} that has its own class. {@link VmCommand} lists them. */
+abstract class VmSubcommand implements Callable<Integer> {
+    @ParentCommand
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private VmCommand vm;
+
+    final int run(Target.Work work) {
+        return vm.target.run(work);
+    }
+}
