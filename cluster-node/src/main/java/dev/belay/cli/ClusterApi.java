@@ -42,13 +42,11 @@ public final class ClusterApi implements AutoCloseable {
          * @throws Failure if a file that was named cannot be read
          */
         public ClusterApi open() {
-            return told(() ->
-                    ClusterApi.of(
-                            nodes,
-                            access.token(),
-                            nodes.stream().anyMatch(node -> "https".equals(node.getScheme()))
-                                    ? Optional.of(access.trust())
-                                    : Optional.empty()));
+            boolean secure = nodes.stream().anyMatch(node -> "https".equals(node.getScheme()));
+            return told(() -> {
+                var token = access.token();
+                return of(nodes, token, secure ? Optional.of(access.trust()) : Optional.empty());
+            });
         }
     }
 

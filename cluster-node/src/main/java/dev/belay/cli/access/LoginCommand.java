@@ -231,15 +231,11 @@ public final class LoginCommand implements Callable<Integer> {
     }
 
     private static String length(JsonNode session) {
-        return session.path("end").isTextual()
-                ? " for %d days"
-                        .formatted(
-                                Duration.between(
-                                                Instant.now(),
-                                                Instant.parse(session.path("end").asText()))
-                                        .plusHours(12)
-                                        .toDays())
-                : "";
+        if (!session.path("end").isTextual()) {
+            return "";
+        }
+        var left = Duration.between(Instant.now(), Instant.parse(session.path("end").asText()));
+        return " for %d days".formatted(left.plusHours(12).toDays());
     }
 
     /** Somebody who types; empty: a program writes to this one. */

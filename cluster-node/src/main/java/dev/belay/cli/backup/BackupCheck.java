@@ -144,24 +144,7 @@ public record BackupCheck(PrintWriter err) {
                     .put("result", found.result().name())
                     .set("problems", ApiClient.MAPPER.valueToTree(found.problems()));
             if (!session.json()) {
-                session.println(
-                        backup.path()
-                                + ": "
-                                + switch (found.result()) {
-                                    case INTACT ->
-                                            "intact, all checksums match"
-                                                    + backup.origin()
-                                                            .map(BackupCheck::described)
-                                                            .orElse("");
-                                    case UNVERIFIABLE ->
-                                            "not verified: "
-                                                    + found.problems().stream()
-                                                            .findFirst()
-                                                            .orElse(
-                                                                    "all files are present, but there are no checksums (created by Belay 0.2.0, or backup.json was removed)");
-                                    case DAMAGED ->
-                                            "damaged: " + String.join("; ", found.problems());
-                                });
+                session.println(backup.path() + ": " + summary(backup, found));
                 session.out().flush();
             }
         }
@@ -175,5 +158,18 @@ public record BackupCheck(PrintWriter err) {
             }
         }
         return Collections.max(results);
+    }
+
+    private static String summary(BackupDirectory backup, Verification found) {
+        var none =
+                "all files are present, but there are no checksums (created by Belay 0.2.0, or backup.json was removed)";
+        return switch (found.result()) {
+            case INTACT ->
+                    "intact, all checksums match"
+                            + backup.origin().map(BackupCheck::described).orElse("");
+            case UNVERIFIABLE ->
+                    "not verified: " + found.problems().stream().findFirst().orElse(none);
+            case DAMAGED -> "damaged: " + String.join("; ", found.problems());
+        };
     }
 }

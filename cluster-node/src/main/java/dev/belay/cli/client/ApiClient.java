@@ -146,14 +146,9 @@ public final class ApiClient implements AutoCloseable {
 
     /** Asks once, and waits for nobody who is starting; empty: no node answers. */
     public Optional<Answer> look(String path) throws InterruptedException {
-        return ask(
-                        "GET",
-                        path,
-                        Optional.empty(),
-                        ANSWER,
-                        BodyHandlers.ofString(),
-                        new ArrayList<>())
-                .map(ApiClient::answer);
+        var tried = new ArrayList<String>();
+        var response = ask("GET", path, Optional.empty(), ANSWER, BodyHandlers.ofString(), tried);
+        return response.map(ApiClient::answer);
     }
 
     /** From now on asks another node first. False: there is no other. */

@@ -127,19 +127,15 @@ public final class Target {
 
     private ApiClient client(List<URI> nodes) {
         boolean secure = nodes.stream().anyMatch(node -> node.getScheme().equals("https"));
-        return new ApiClient(
-                nodes,
-                // Only a node that the user has named gets this machine's token: neither a lab's,
-                // nor what listens here.
+        // Only a node that the user has named gets this machine's token: neither a lab's, nor what
+        // listens here. A lab's nodes have the same accounts.
+        var saved = nodes.stream().flatMap(node -> logins.word(node).stream());
+        var token =
                 named().isPresent()
                         ? access.token(logins.word(nodes.getFirst()))
-                        : access.typedToken()
-                                // A lab's nodes have the same accounts.
-                                .or(() ->
-                                        nodes.stream()
-                                                .flatMap(node -> logins.word(node).stream())
-                                                .findFirst()),
-                secure ? Optional.of(trust(nodes.getFirst())) : Optional.empty());
+                        : access.typedToken().or(saved::findFirst);
+        return new ApiClient(
+                nodes, token, secure ? Optional.of(trust(nodes.getFirst())) : Optional.empty());
     }
 
     private SSLContext trust(URI node) {
@@ -175,15 +171,12 @@ public final class Target {
         if (api.isPresent() && lab.isPresent()) {
             throw new ParameterException(spec.commandLine(), "Use either --api or --lab, not both");
         }
-        return lab.isPresent()
-                ? labNodes(lab.get())
-                : List.of(
-                        named().map(this::uri)
-                                .or(() ->
-                                        isForThisMachine || isRootOfServer()
-                                                ? Optional.empty()
-                                                : logins.last())
-                                .orElse(URI.create(DEFAULT_API)));
+        if (lab.isPresent()) {
+            return labNodes(lab.get());
+        }
+        boolean isLocal = isForThisMachine || isRootOfServer();
+        var node = named().map(this::uri).or(() -> isLocal ? Optional.empty() : logins.last());
+        return List.of(node.orElse(URI.create(DEFAULT_API)));
     }
 
     /** Root's scripts go on asking this server, also when root has logged in elsewhere. */

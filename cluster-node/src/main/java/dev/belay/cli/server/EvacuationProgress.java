@@ -12,7 +12,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Collectors;
+import java.util.StringJoiner;
 
 /**
  * Watches a server until nothing is on it any more, and tells on stderr what becomes of each VM.
@@ -164,15 +164,11 @@ public record EvacuationProgress(
     }
 
     private CliException held(String what, Map<String, String> left) {
+        var reasons = new StringJoiner("; ");
+        reasons.setEmptyValue("the queried node does not show the evacuation yet");
+        left.forEach((vm, why) -> reasons.add(vm + ": " + why));
         return new CliException(
-                "%s: %s."
-                        .formatted(
-                                what,
-                                left.isEmpty()
-                                        ? "the queried node does not show the evacuation yet"
-                                        : left.entrySet().stream()
-                                                .map(vm -> vm.getKey() + ": " + vm.getValue())
-                                                .collect(Collectors.joining("; "))),
+                "%s: %s.".formatted(what, reasons),
                 "The server stays in maintenance mode: it receives no VMs, and evacuation continues where possible. Run this command again to check. To leave maintenance mode: belay server activate "
                         + name);
     }

@@ -43,11 +43,8 @@ public final class StatusCommands {
         }
 
         private static void tell(PrintWriter out, JsonNode status) {
-            out.println(
-                    "%s. %s."
-                            .formatted(
-                                    status.path("sentence").asText(),
-                                    status.path("scope").asText()));
+            var scope = status.path("scope").asText();
+            out.println("%s. %s.".formatted(status.path("sentence").asText(), scope));
             for (var concern : status.path("concerns")) {
                 out.println();
                 out.println(concern.path("title").asText());
@@ -92,21 +89,11 @@ public final class StatusCommands {
         }
 
         private static void tell(PrintWriter out, JsonNode forecast) {
-            out.println(
-                    "%s. %s"
-                            .formatted(
-                                    forecast.path("sentence").asText(),
-                                    forecast.path("why").asText()));
+            out.println(forecast.path("sentence").asText() + ". " + forecast.path("why").asText());
             for (var fate : forecast.path("fates")) {
-                out.println(
-                        "  %s %s%s"
-                                .formatted(
-                                        fate.path("vm").asText(),
-                                        outcome(fate),
-                                        fate.path("copyOn").isNull()
-                                                ? ""
-                                                : "; then replicates to "
-                                                        + fate.path("copyOn").asText()));
+                var copyOn = fate.path("copyOn");
+                var copy = copyOn.isNull() ? "" : "; then replicates to " + copyOn.asText();
+                out.println("  %s %s%s".formatted(fate.path("vm").asText(), outcome(fate), copy));
             }
         }
 

@@ -59,13 +59,9 @@ final class SystemdNode implements NodeService {
     @Override
     public NeededVersion needs() throws IOException {
         try {
-            return NeededVersion.read(
-                    Path.of(
-                            ConfigFactory.parseFile(CONFIGURATION)
-                                    .withFallback(
-                                            ConfigFactory.parseResources("belay-defaults.conf"))
-                                    .resolve()
-                                    .getString("belay.node.data-dir")));
+            var defaults = ConfigFactory.parseResources("belay-defaults.conf");
+            var config = ConfigFactory.parseFile(CONFIGURATION).withFallback(defaults).resolve();
+            return NeededVersion.read(Path.of(config.getString("belay.node.data-dir")));
         } catch (ConfigException _) {
             // No version starts with this configuration: which one is chosen does not matter yet.
             return NeededVersion.NONE;

@@ -245,16 +245,11 @@ public final class UpdateCommand implements Callable<Integer> {
                             String.join(", ", others));
         }
         var due = versions.path("due");
-        return "All nodes have %s.%s"
-                .formatted(
-                        release,
-                        due.isTextual()
-                                ? " The update becomes final in %s. To finalize it now: belay update --finish"
-                                        .formatted(
-                                                inWords(
-                                                        Duration.between(
-                                                                now, Instant.parse(due.asText()))))
-                                : "");
+        if (!due.isTextual()) {
+            return "All nodes have %s.".formatted(release);
+        }
+        return "All nodes have %s. The update becomes final in %s. To finalize it now: belay update --finish"
+                .formatted(release, inWords(Duration.between(now, Instant.parse(due.asText()))));
     }
 
     private static String inWords(Duration time) {

@@ -107,12 +107,10 @@ record UpdateProgress(
                 return;
             }
             if (elapsed().compareTo(patience) >= 0) {
+                var vms = String.join(" and ", lacking) + (lacking.size() == 1 ? " is" : " are");
                 throw new CliException(
                         "Timed out after %d s: %s not protected yet."
-                                .formatted(
-                                        patience.toSeconds(),
-                                        String.join(" and ", lacking)
-                                                + (lacking.size() == 1 ? " is" : " are")),
+                                .formatted(patience.toSeconds(), vms),
                         "Recovery continues in the background. Do not update another node until belay vm list shows all VMs as PROTECTED.");
             }
             if (System.nanoTime() - told >= SIGN_OF_LIFE.toNanos()) {

@@ -148,13 +148,9 @@ final class VmBackupCommand extends VmSubcommand {
         keep.ifPresent(number -> body.put("keep", number));
         at.ifPresent(time -> body.put("at", time));
         var answer = session.client().send("PUT", planPath(), Content.json(body));
-        session.print(
-                answer,
-                () ->
-                        answer.body()
-                                .valueStream()
-                                .filter(plan -> plan.path("vm").asText().equals(name))
-                                .forEach(plan -> session.println(inWords(plan))));
+        var plans =
+                answer.body().valueStream().filter(plan -> plan.path("vm").asText().equals(name));
+        session.print(answer, () -> plans.map(this::inWords).forEach(session::println));
     }
 
     private String inWords(JsonNode plan) {

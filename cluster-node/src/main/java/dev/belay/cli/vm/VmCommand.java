@@ -11,7 +11,6 @@ import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -67,13 +66,13 @@ public final class VmCommand extends ApiCommand {
         static final class Converter implements ITypeConverter<Level> {
             @Override
             public Level convert(String word) {
-                return Arrays.stream(values())
-                        .filter(level -> level.name().equalsIgnoreCase(word))
-                        .findFirst()
-                        .orElseThrow(() ->
-                                new TypeConversionException(
-                                        "must be restart, component or system, not '%s'"
-                                                .formatted(word)));
+                for (var level : values()) {
+                    if (level.name().equalsIgnoreCase(word)) {
+                        return level;
+                    }
+                }
+                throw new TypeConversionException(
+                        "must be restart, component or system, not '%s'".formatted(word));
             }
         }
     }

@@ -3,6 +3,7 @@ package dev.belay.cli.vm;
 import dev.belay.cli.client.ApiClient.Answer;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
+import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.Session;
 import java.time.Duration;
 import java.util.Set;
@@ -22,17 +23,10 @@ record VmProgress(Session session, String name, Duration patience) {
         var told = "";
         var toldAt = Duration.ZERO;
         while (true) {
-            var answer =
-                    session.client()
-                            .find(ApiPaths.vm(name))
-                            .orElseThrow(() ->
-                                    new CliException(
-                                            "VM '%s' no longer exists.".formatted(name),
-                                            "To see who deleted it: belay events"));
-            var now = answer.body().path("state").asText();
-            var explanation =
-                    (answer.current() ? "" : "(not current) ")
-                            + answer.body().path("explanation").asText();
+            var answer = session.client().find(ApiPaths.vm(name)).orElseThrow(this::deleted);
+            var vm = VmStatus.of(answer.body());
+            var now = vm.state();
+            var explanation = (answer.current() ? "" : "(not current) ") + vm.explanation();
             // An answer that is not current may be out of date.
             if (states.contains(now) && also.test(answer) && answer.current()) {
                 return answer;
@@ -42,23 +36,14 @@ record VmProgress(Session session, String name, Duration patience) {
             if (isNews || elapsed.minus(toldAt).compareTo(SIGN_OF_LIFE) >= 0) {
                 told = explanation;
                 toldAt = elapsed;
-                session.report(
-                        elapsed,
-                        "%s: %s%s"
-                                .formatted(
-                                        name,
-                                        now,
-                                        isNews ? ". " + explanation : ", still waiting"));
+                var detail = isNews ? ". " + explanation : ", still waiting";
+                session.report(elapsed, name + ": " + now + detail);
             }
             if (elapsed.compareTo(patience) >= 0) {
+                long seconds = patience.toSeconds();
                 throw new CliException(
                         "VM '%s' did not reach state %s within %d s. Its state is %s: %s"
-                                .formatted(
-                                        name,
-                                        wished(states),
-                                        patience.toSeconds(),
-                                        now,
-                                        explanation),
+                                .formatted(name, wished(states), seconds, now, explanation),
                         "The request remains in effect. To check progress: belay vm show " + name);
             }
             Thread.sleep(PAUSE);
@@ -71,5 +56,10 @@ record VmProgress(Session session, String name, Duration patience) {
                 .filter(states::contains)
                 .findFirst()
                 .orElseThrow();
+    }
+
+    private CliException deleted() {
+        return new CliException(
+                "VM '%s' no longer exists.".formatted(name), "To see who deleted it: belay events");
     }
 }

@@ -65,8 +65,7 @@ public final class ReplicaQmp {
                                 replica.files().qmp(Role.QEMU),
                                 patience,
                                 new QemuListener(),
-                                QmpTap.fromEnvironment(
-                                        replica.right().vm() + "-" + replica.right().epoch())));
+                                QmpTap.fromEnvironment(name())));
         qmp = client;
         clock.keep();
         return client;
@@ -80,13 +79,13 @@ public final class ReplicaQmp {
                                 replica.files().qmp(Role.STORAGE),
                                 patience,
                                 new StorageListener(),
-                                QmpTap.fromEnvironment(
-                                        replica.right().vm()
-                                                + "-"
-                                                + replica.right().epoch()
-                                                + "-disks")));
+                                QmpTap.fromEnvironment(name() + "-disks")));
         storageQmp = client;
         return client;
+    }
+
+    private String name() {
+        return replica.right().vm() + "-" + replica.right().epoch();
     }
 
     void closeStorage() {
