@@ -10,12 +10,12 @@ import com.tngtech.archunit.core.domain.JavaMethodCall;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import dev.belay.decision.access.AccessEvent;
-import dev.belay.decision.cluster.BackupPlanEvent;
+import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.cluster.ClusterEvent;
-import dev.belay.decision.cluster.DrillPlanEvent;
-import dev.belay.decision.cluster.EncryptionEvent;
-import dev.belay.decision.cluster.ImageEvent;
-import dev.belay.decision.cluster.RosterEvent;
+import dev.belay.decision.drill.plan.DrillPlanEvent;
+import dev.belay.decision.encryption.EncryptionEvent;
+import dev.belay.decision.image.ImageEvent;
+import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.vm.state.VmEvent;
 import java.util.Set;
@@ -164,7 +164,7 @@ class ArchitectureTest {
                                         && (type.isAssignableTo(VmEvent.class)
                                                 || type.isAssignableTo(ServerEvent.class)
                                                 || type.isAssignableTo(ClusterEvent.class)
-                                                || type.isAssignableTo(RosterEvent.class)
+                                                || type.isAssignableTo(MembershipEvent.class)
                                                 || type.isAssignableTo(AccessEvent.class)
                                                 || type.isAssignableTo(EncryptionEvent.class)
                                                 || type.isAssignableTo(ImageEvent.class)

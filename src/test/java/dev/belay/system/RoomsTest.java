@@ -26,7 +26,7 @@ class RoomsTest {
         layeredArchitecture()
                 .consideringOnlyDependenciesInLayers()
                 .layer("overview")
-                .definedBy("dev.belay.decision.overview")
+                .definedBy("dev.belay.decision.status")
                 .layer("vm")
                 .definedBy("dev.belay.decision.vm..")
                 .layer("cluster")

@@ -8,30 +8,32 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Asked;
-import dev.belay.decision.cluster.BackupPlanInput;
-import dev.belay.decision.cluster.BackupPlans;
+import dev.belay.decision.backup.BackupOrder;
+import dev.belay.decision.backup.BackupPlanInput;
+import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.cluster.DrillPlan;
-import dev.belay.decision.cluster.DrillPlanInput;
-import dev.belay.decision.cluster.Encryption;
-import dev.belay.decision.cluster.EncryptionInput;
-import dev.belay.decision.cluster.ImageInput;
-import dev.belay.decision.cluster.Images;
 import dev.belay.decision.cluster.Outlook;
-import dev.belay.decision.cluster.Roster;
-import dev.belay.decision.cluster.RosterInput;
-import dev.belay.decision.overview.Concern;
-import dev.belay.decision.overview.Drill;
+import dev.belay.decision.drill.Drill;
+import dev.belay.decision.drill.plan.DrillPlan;
+import dev.belay.decision.drill.plan.DrillPlanInput;
+import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.encryption.EncryptionInput;
+import dev.belay.decision.image.ImageInput;
+import dev.belay.decision.image.Images;
+import dev.belay.decision.membership.MemberList;
+import dev.belay.decision.membership.MembershipInput;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.status.Concern;
 import dev.belay.decision.vm.state.VmState;
+import dev.belay.feature.alert.Delivery;
+import dev.belay.feature.upgrade.Versions;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
-import dev.belay.replica.BackupOrder;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.Fitness;
 import dev.belay.replica.GuestDoor;
@@ -144,7 +146,7 @@ public interface Admin {
      *
      * @param by empty: a machine that wants to join, whose token says who let it
      */
-    CompletionStage<Outcome<Roster>> request(RosterInput request, Optional<Asked> by);
+    CompletionStage<Outcome<MemberList>> request(MembershipInput request, Optional<Asked> by);
 
     /** Carries a request to the list of accounts. This node knows the outcome when it is told. */
     CompletionStage<Outcome<Accounts>> request(AccessInput request, Asked by);

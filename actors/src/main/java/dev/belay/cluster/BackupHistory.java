@@ -1,6 +1,6 @@
 package dev.belay.cluster;
 
-import dev.belay.decision.cluster.BackupPlanEvent;
+import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;

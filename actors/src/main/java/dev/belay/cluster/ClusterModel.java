@@ -4,32 +4,32 @@ import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.AccessLife;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Asked;
-import dev.belay.decision.cluster.BackupPlanEvent;
-import dev.belay.decision.cluster.BackupPlanLife;
-import dev.belay.decision.cluster.BackupPlans;
+import dev.belay.decision.backup.BackupPlanEvent;
+import dev.belay.decision.backup.BackupPlanLife;
+import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.cluster.ClusterLife;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.cluster.Disarming;
-import dev.belay.decision.cluster.DrillPlan;
-import dev.belay.decision.cluster.DrillPlanEvent;
-import dev.belay.decision.cluster.DrillPlanLife;
-import dev.belay.decision.cluster.Encryption;
-import dev.belay.decision.cluster.EncryptionEvent;
-import dev.belay.decision.cluster.EncryptionLife;
-import dev.belay.decision.cluster.ImageEvent;
-import dev.belay.decision.cluster.ImageLife;
-import dev.belay.decision.cluster.Images;
-import dev.belay.decision.cluster.Roster;
-import dev.belay.decision.cluster.RosterEvent;
-import dev.belay.decision.cluster.RosterLife;
-import dev.belay.decision.overview.Concern;
-import dev.belay.decision.overview.Expiry;
+import dev.belay.decision.drill.plan.DrillPlan;
+import dev.belay.decision.drill.plan.DrillPlanEvent;
+import dev.belay.decision.drill.plan.DrillPlanLife;
+import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.encryption.EncryptionEvent;
+import dev.belay.decision.encryption.EncryptionLife;
+import dev.belay.decision.image.ImageEvent;
+import dev.belay.decision.image.ImageLife;
+import dev.belay.decision.image.Images;
+import dev.belay.decision.membership.MemberList;
+import dev.belay.decision.membership.MembershipEvent;
+import dev.belay.decision.membership.MembershipLife;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerHistory;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.status.Concern;
+import dev.belay.decision.status.Expiry;
 import dev.belay.decision.vm.fit.OutOfReach;
 import dev.belay.decision.vm.fit.RoomForAll;
 import dev.belay.decision.vm.fit.VmPriority;
@@ -99,7 +99,7 @@ public final class ClusterModel implements AutoCloseable {
     private volatile long readTo;
 
     private volatile ClusterState cluster = ClusterState.NEW;
-    private volatile Roster roster = Roster.NEW;
+    private volatile MemberList roster = MemberList.NEW;
     private volatile Accounts accounts = Accounts.NEW;
     private volatile Map<Accounts.Token, Expiry> tokenLifetimes = Map.of();
     private volatile Encryption encryption = Encryption.NEW;
@@ -207,7 +207,7 @@ public final class ClusterModel implements AutoCloseable {
                     cluster = ClusterLife.apply(cluster, event);
                     countDisarming(event);
                 }
-                case RosterEvent event -> roster = RosterLife.apply(roster, event);
+                case MembershipEvent event -> roster = MembershipLife.apply(roster, event);
                 case AccessEvent event -> {
                     var before = accounts.tokens();
                     accounts = AccessLife.apply(accounts, event);
@@ -384,7 +384,7 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     /** The list of the cluster's nodes, if the journal has it. */
-    public Roster roster() {
+    public MemberList roster() {
         return roster;
     }
 

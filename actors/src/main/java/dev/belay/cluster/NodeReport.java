@@ -1,6 +1,6 @@
 package dev.belay.cluster;
 
-import dev.belay.decision.overview.Concern;
+import dev.belay.decision.status.Concern;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;

@@ -2,6 +2,7 @@ package dev.belay.replica;
 
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
+import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -2,6 +2,7 @@ package dev.belay.replica;
 
 import dev.belay.cluster.QemuBuilds;
 import dev.belay.decision.Qemu;
+import dev.belay.decision.backup.BackupJob;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import java.time.Duration;

@@ -2,7 +2,7 @@ package dev.belay.server;
 
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
-import dev.belay.replica.DurableFile;
+import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

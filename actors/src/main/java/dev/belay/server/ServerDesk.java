@@ -1,12 +1,12 @@
 package dev.belay.server;
 
+import dev.belay.decision.backup.BackupJob;
+import dev.belay.decision.backup.BackupOrder;
 import dev.belay.decision.cluster.Outlook;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
-import dev.belay.replica.BackupJob;
-import dev.belay.replica.BackupOrder;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.Fitness;

@@ -3,8 +3,8 @@ package dev.belay.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Samples;
-import dev.belay.decision.cluster.BackupPlan.BackupTry;
-import dev.belay.decision.cluster.BackupPlanEvent;
+import dev.belay.decision.backup.BackupPlan.BackupTry;
+import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;

@@ -3,7 +3,7 @@ package dev.belay.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
-import dev.belay.decision.overview.Concern;
+import dev.belay.decision.status.Concern;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.Collectors;

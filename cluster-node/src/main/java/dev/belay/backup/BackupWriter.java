@@ -2,9 +2,9 @@ package dev.belay.backup;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.decision.backup.BackupOrder;
 import dev.belay.model.BackupContext;
-import dev.belay.replica.BackupOrder;
-import dev.belay.replica.DurableFile;
+import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.FileAlreadyExistsException;

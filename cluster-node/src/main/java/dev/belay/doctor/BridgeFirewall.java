@@ -1,6 +1,6 @@
 package dev.belay.doctor;
 
-import dev.belay.node.Manual;
+import dev.belay.config.Manual;
 import dev.belay.qemu.network.ForwardRules;
 import dev.belay.qemu.network.ServerFirewall;
 import java.util.List;

@@ -1,7 +1,7 @@
 package dev.belay.doctor;
 
+import dev.belay.config.Manual;
 import dev.belay.decision.Component.Health;
-import dev.belay.node.Manual;
 import dev.belay.qemu.network.Link;
 import dev.belay.qemu.network.LinkTable;
 import dev.belay.qemu.network.SpanningTree;

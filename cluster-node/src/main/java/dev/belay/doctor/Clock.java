@@ -1,6 +1,6 @@
 package dev.belay.doctor;
 
-import dev.belay.qemu.host.Tool;
+import dev.belay.os.Tool;
 import java.time.Duration;
 import java.util.List;
 

@@ -1,8 +1,8 @@
 package dev.belay.doctor;
 
+import dev.belay.os.Tool;
 import dev.belay.persistence.raft.JournalDisk;
 import dev.belay.qemu.host.Mounts;
-import dev.belay.qemu.host.Tool;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -2,10 +2,10 @@ package dev.belay.doctor;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.config.FenceAgentSettings;
 import dev.belay.doctor.Finding.Verdict;
-import dev.belay.node.FenceAgentReport;
+import dev.belay.fencing.FenceAgentReport;
 import dev.belay.node.NodeCommand;
-import dev.belay.node.config.FenceAgentSettings;
 import dev.belay.qemu.Installation;
 import dev.belay.qemu.network.TapNames;
 import java.io.PrintWriter;

@@ -1,8 +1,8 @@
 package dev.belay.doctor;
 
-import dev.belay.node.FenceAgentLook;
-import dev.belay.node.FenceAgentReport;
-import dev.belay.node.config.FenceAgentSettings;
+import dev.belay.config.FenceAgentSettings;
+import dev.belay.fencing.FenceAgentCheck;
+import dev.belay.fencing.FenceAgentReport;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -62,7 +62,7 @@ final class Fencing implements Check {
 
     /** The agents are asked one after the other, as many devices take one login at a time. */
     private Map<String, String> ask() {
-        var look = new FenceAgentLook();
+        var look = new FenceAgentCheck();
         var troubles = new TreeMap<String, String>();
         long end = System.nanoTime() + ALL.toNanos();
         for (var agent : agents.entrySet()) {

@@ -2,8 +2,8 @@ package dev.belay.doctor;
 
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
+import dev.belay.config.Manual;
 import dev.belay.doctor.Plan.Ports;
-import dev.belay.node.Manual;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;

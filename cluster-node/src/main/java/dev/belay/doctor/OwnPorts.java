@@ -1,6 +1,6 @@
 package dev.belay.doctor;
 
-import dev.belay.qemu.host.Tool;
+import dev.belay.os.Tool;
 import dev.belay.qemu.replica.Remains;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -1,5 +1,6 @@
 package dev.belay.doctor;
 
+import dev.belay.config.Manual;
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
@@ -7,8 +8,7 @@ import dev.belay.health.DriveSensor;
 import dev.belay.health.MemorySensor;
 import dev.belay.health.PressureSensor;
 import dev.belay.health.TemperatureSensor;
-import dev.belay.node.Manual;
-import dev.belay.qemu.host.Tool;
+import dev.belay.os.Tool;
 import dev.belay.server.Sensor;
 import java.nio.file.Path;
 import java.time.Duration;

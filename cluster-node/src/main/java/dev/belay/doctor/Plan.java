@@ -1,10 +1,10 @@
 package dev.belay.doctor;
 
 import dev.belay.cluster.NodeDirectory.Role;
-import dev.belay.node.Manual;
-import dev.belay.node.NodeSettings;
-import dev.belay.node.config.BadConfiguration;
-import dev.belay.node.config.HostAddress;
+import dev.belay.config.BadConfiguration;
+import dev.belay.config.HostAddress;
+import dev.belay.config.Manual;
+import dev.belay.config.NodeSettings;
 import dev.belay.qemu.host.QemuSettings;
 import java.net.URI;
 import java.nio.file.Files;

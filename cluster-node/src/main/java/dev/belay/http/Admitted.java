@@ -12,7 +12,7 @@ import org.apache.pekko.stream.javadsl.Source;
  * Ends an answer that would never end by itself, when whoever asked for it is not let in any more:
  * an account is taken away, or a login is over.
  */
-final class Admitted {
+public final class Admitted {
     private static final AttributeKey<BooleanSupplier> KEY =
             AttributeKey.create("admitted", BooleanSupplier.class);
 
@@ -23,12 +23,12 @@ final class Admitted {
     /**
      * @param still whether they would be let in now
      */
-    static HttpRequest as(HttpRequest request, BooleanSupplier still) {
+    public static HttpRequest as(HttpRequest request, BooleanSupplier still) {
         return request.addAttribute(KEY, still);
     }
 
     /** Lets everything through, until they are not let in any more. */
-    static <T> Flow<T, T, NotUsed> whileIn(HttpRequest request) {
+    public static <T> Flow<T, T, NotUsed> whileIn(HttpRequest request) {
         var still = request.getAttribute(KEY).orElse(() -> true);
         var end =
                 Source.tick(BETWEEN_LOOKS, BETWEEN_LOOKS, "look")

@@ -12,7 +12,7 @@ import org.apache.pekko.http.javadsl.model.headers.RawHeader;
 import org.apache.pekko.util.ByteString;
 
 /** The kinds of answer. */
-final class Answers {
+public final class Answers {
     private static final ContentType PROBLEM_JSON =
             MediaTypes.applicationWithFixedCharset("problem+json", HttpCharsets.UTF_8)
                     .toContentType();
@@ -23,16 +23,16 @@ final class Answers {
     private Answers() {}
 
     /** Says whether the answer is how things are, or only what this node last knew of them. */
-    static HttpHeader current(boolean isCurrent) {
+    public static HttpHeader current(boolean isCurrent) {
         return RawHeader.create("Belay-Current", String.valueOf(isCurrent));
     }
 
-    static HttpResponse json(int status, Object value, HttpHeader... headers) {
+    public static HttpResponse json(int status, Object value, HttpHeader... headers) {
         return response(status, ContentTypes.APPLICATION_JSON, Json.text(value))
                 .addHeaders(List.of(headers));
     }
 
-    static HttpResponse text(String text, HttpHeader... headers) {
+    public static HttpResponse text(String text, HttpHeader... headers) {
         return response(200, ContentTypes.TEXT_PLAIN_UTF8, text).addHeaders(List.of(headers));
     }
 
@@ -40,7 +40,7 @@ final class Answers {
         return response(200, YAML, text);
     }
 
-    static HttpResponse problem(Problem problem, String instance, HttpHeader... headers) {
+    public static HttpResponse problem(Problem problem, String instance, HttpHeader... headers) {
         return response(problem.code().status(), PROBLEM_JSON, Json.text(problem.json(instance)))
                 .addHeaders(List.of(headers));
     }

@@ -16,7 +16,7 @@ import org.apache.pekko.util.ByteString;
  * Takes a request's body off the wire, whatever the request is, and keeps no more of it than is
  * allowed.
  */
-final class Bodies {
+public final class Bodies {
     static final int MOST_BYTES = 64 * 1024;
 
     /**
@@ -29,7 +29,8 @@ final class Bodies {
 
     private Bodies() {}
 
-    static CompletionStage<HttpEntity.Strict> read(HttpRequest request, Materializer materializer) {
+    public static CompletionStage<HttpEntity.Strict> read(
+            HttpRequest request, Materializer materializer) {
         if (request.entity() instanceof HttpEntity.Strict strict) {
             return CompletableFuture.completedFuture(kept(strict));
         }

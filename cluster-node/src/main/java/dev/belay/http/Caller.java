@@ -6,6 +6,7 @@ import dev.belay.decision.access.Allowance;
 import dev.belay.decision.access.Asked;
 import dev.belay.decision.access.Role;
 import dev.belay.http.Problem.Code;
+import dev.belay.input.Fields;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import java.time.Instant;
@@ -24,7 +25,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  * @param with by which login or token they were known; empty: they needed none
  * @param end until when that lets them in
  */
-record Caller(
+public record Caller(
         String name,
         Allowance may,
         boolean isRoot,
@@ -34,11 +35,11 @@ record Caller(
     private static final AttributeKey<Caller> KEY = AttributeKey.create("caller", Caller.class);
 
     /** Where nobody has to say who they are. */
-    static final Caller ANYBODY =
+    public static final Caller ANYBODY =
             new Caller("somebody", Allowance.ALL, true, "", "", Optional.empty());
 
     /** The same, while this node does not know yet whether there are accounts: they only look. */
-    static final Caller LOOKING =
+    public static final Caller LOOKING =
             new Caller(
                     "somebody",
                     new Allowance(Role.VIEWER, List.of()),
@@ -48,56 +49,57 @@ record Caller(
                     Optional.empty());
 
     /** Root on this machine. */
-    static final Caller ROOT = new Caller("root", Allowance.ALL, true, "", "", Optional.empty());
+    public static final Caller ROOT =
+            new Caller("root", Allowance.ALL, true, "", "", Optional.empty());
 
     /** Whoever has the word in the file that {@code belay.http.token-file} names. */
-    static final Caller WITH_TOKEN =
+    public static final Caller WITH_TOKEN =
             new Caller("token-file", Allowance.ALL, false, "", "token", Optional.empty());
 
-    static Caller of(Bearer bearer) {
+    public static Caller of(Bearer bearer) {
         return new Caller(
                 bearer.name(), bearer.may(), false, "", bearer.with(), Optional.of(bearer.end()));
     }
 
     /** Tells who has sent this request, which has come through the entrance. */
-    static Caller of(HttpRequest request) {
+    public static Caller of(HttpRequest request) {
         return request.getAttribute(KEY)
                 .orElseThrow(() ->
                         new IllegalStateException("Request was not authenticated by Entrance"));
     }
 
-    Caller at(String address) {
+    public Caller at(String address) {
         return new Caller(name, may, isRoot, address, with, end);
     }
 
     /** What the record of events has of this request. */
-    Asked asks(Object wish) {
+    public Asked asks(Object wish) {
         return asksFor(wish.getClass());
     }
 
-    Asked asksFor(Class<?> wish) {
+    public Asked asksFor(Class<?> wish) {
         return new Asked(Instant.now(), name, from, with, wish.getSimpleName());
     }
 
-    boolean isLooking() {
+    public boolean isLooking() {
         return name.equals(LOOKING.name) && !isRoot;
     }
 
-    HttpRequest signed(HttpRequest request) {
+    public HttpRequest signed(HttpRequest request) {
         return request.addAttribute(KEY, this);
     }
 
-    boolean mayAskFor(VmName vm) {
+    public boolean mayAskFor(VmName vm) {
         return may.isFor(vm.value());
     }
 
     /** Names a VM in a sentence, unless they may not see it. */
-    String shown(VmName vm) {
+    public String shown(VmName vm) {
         return mayAskFor(vm) ? "VM '%s'".formatted(vm) : "a VM that you cannot access";
     }
 
     /** Specifications of the VMs for which their role holds. */
-    List<VmSpec> theirs(Admin admin) {
+    public List<VmSpec> theirs(Admin admin) {
         return admin.vms().stream()
                 .map(vm -> vm.vm().spec())
                 .filter(spec -> mayAskFor(spec.name()))
@@ -105,20 +107,20 @@ record Caller(
     }
 
     /** For VMs that a request names elsewhere than in its path. */
-    void mustBeFor(VmName vm) {
+    public void mustBeFor(VmName vm) {
         if (!mayAskFor(vm)) {
             throw new ProblemException(isNotFor(vm.value()));
         }
     }
 
     /** The same whether there is such a VM or not. */
-    Problem isNotFor(String vm) {
+    public Problem isNotFor(String vm) {
         return forbidden(
                 "You do not have access to VM '%s': %s has the role %s"
                         .formatted(Fields.shown(vm), name, may.inWords()));
     }
 
-    static Problem forbidden(String why) {
+    public static Problem forbidden(String why) {
         return new Problem(
                 Code.FORBIDDEN, why + ". Nothing was changed.", "Contact a cluster admin.");
     }

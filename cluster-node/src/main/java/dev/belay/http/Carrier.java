@@ -13,7 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Carries wishes to entities, and says honestly when it does not know what became of one. */
-record Carrier(Duration patience) {
+public record Carrier(Duration patience) {
     private static final Logger log = LoggerFactory.getLogger(Carrier.class);
 
     /**
@@ -21,9 +21,9 @@ record Carrier(Duration patience) {
      * @param look where to see whether it was carried out
      * @param repeat what a repeat would do, and {@code safe} whether it may simply be repeated
      */
-    record Wish(String what, String look, String repeat, boolean safe) {}
+    public record Wish(String what, String look, String repeat, boolean safe) {}
 
-    <S> CompletionStage<S> carry(
+    public <S> CompletionStage<S> carry(
             Wish wish,
             CompletionStage<Outcome<S>> asked,
             Function<Outcome.Refused<S>, Problem> refused) {
@@ -60,7 +60,7 @@ record Carrier(Duration patience) {
      *
      * @param look tells what holds now, if that is what the wish was for
      */
-    <S> CompletionStage<S> carry(
+    public <S> CompletionStage<S> carry(
             Wish wish,
             CompletionStage<Outcome<S>> asked,
             Supplier<CompletionStage<Optional<S>>> look,
@@ -82,14 +82,14 @@ record Carrier(Duration patience) {
     }
 
     /** What was asked for, or the problem that says why not. */
-    static <S> S done(Outcome<S> outcome, Function<Outcome.Refused<S>, Problem> refused) {
+    public static <S> S done(Outcome<S> outcome, Function<Outcome.Refused<S>, Problem> refused) {
         return switch (outcome) {
             case Outcome.Done<S>(var state) -> state;
             case Outcome.Refused<S> no -> throw new ProblemException(refused.apply(no));
         };
     }
 
-    <T> CompletionStage<T> within(CompletionStage<T> stage) {
+    public <T> CompletionStage<T> within(CompletionStage<T> stage) {
         // A copy: the time-out is ours and must not complete the owner's future.
         return stage.toCompletableFuture()
                 .copy()
@@ -105,7 +105,7 @@ record Carrier(Duration patience) {
                 Map.of("safeToRepeat", wish.safe()));
     }
 
-    static String sentence(String message) {
+    public static String sentence(String message) {
         return message.endsWith(".") ? message : message + ".";
     }
 }

@@ -1,5 +1,8 @@
 package dev.belay.http;
 
+import dev.belay.input.Addresses;
+import dev.belay.tls.Fingerprint;
+import dev.belay.tls.SelfSignedCertificate;
 import java.net.InetAddress;
 import java.util.Optional;
 import javax.net.ssl.SSLContext;
@@ -26,7 +29,7 @@ public record Endpoint(
      *
      * @param certificate which the node has made itself
      */
-    public record Outer(String address, OwnCertificate certificate) {}
+    public record Outer(String address, SelfSignedCertificate certificate) {}
 
     public Endpoint(String address, int port, Gate gate, Optional<SSLContext> tls) {
         this(address, port, gate, tls, Optional.empty(), Optional.empty());
@@ -53,7 +56,7 @@ public record Endpoint(
     }
 
     /** What people have to type to get there; empty: the configuration says it, if anything. */
-    Optional<String> outsideUrl() {
+    public Optional<String> outsideUrl() {
         return outer.map(it ->
                 "https://%s:%d"
                         .formatted(

@@ -12,12 +12,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The one table from what was thrown to what the caller sees. */
-final class Faults {
+public final class Faults {
     private static final Logger log = LoggerFactory.getLogger(Faults.class);
 
     private Faults() {}
 
-    static Problem problem(Throwable thrown, String where) {
+    public static Problem problem(Throwable thrown, String where) {
         return switch (cause(thrown)) {
             case ProblemException e -> e.problem();
             case IllegalUriException e -> malformed(e.info().summary());
@@ -29,7 +29,7 @@ final class Faults {
     }
 
     /** What a caller is told whose question got no answer: nothing was to be changed. */
-    static Problem notAnswering(Throwable thrown) {
+    public static Problem notAnswering(Throwable thrown) {
         return new Problem(
                 Code.NOT_ANSWERING,
                 "The cluster did not respond in time (%s). Nothing was changed."
@@ -38,7 +38,7 @@ final class Faults {
     }
 
     /** What a failure says about itself, in one line. */
-    static String told(Throwable thrown) {
+    public static String told(Throwable thrown) {
         var cause = cause(thrown);
         var message = cause.getMessage();
         if (cause instanceof TimeoutException) {

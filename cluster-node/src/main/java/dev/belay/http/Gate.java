@@ -6,7 +6,7 @@ import java.util.Optional;
 /** The one token that a node's configuration names, if it does. */
 public final class Gate {
     /** The cookie that a page gets for the token, as its event stream cannot send a header. */
-    static final String COOKIE = "belay-session";
+    public static final String COOKIE = "belay-session";
 
     private static final String SCHEME = "Bearer ";
     private static final String ACCOUNTS = "accounts";
@@ -17,7 +17,7 @@ public final class Gate {
         this.token = token;
     }
 
-    boolean isOpen() {
+    public boolean isOpen() {
         return token.isEmpty();
     }
 
@@ -27,7 +27,7 @@ public final class Gate {
      * @param authorization the header of that name
      * @param session the value of the cookie {@link #COOKIE}
      */
-    boolean isKnown(Optional<String> authorization, Optional<String> session) {
+    public boolean isKnown(Optional<String> authorization, Optional<String> session) {
         return isToken(authorization)
                 || session.filter(word -> token.filter(it -> it.isSession(word)).isPresent())
                         .isPresent();
@@ -37,19 +37,19 @@ public final class Gate {
      * Whether a request has the right token. Then no page of another site sent it: browsers never
      * add a token by themselves.
      */
-    boolean isToken(Optional<String> authorization) {
+    public boolean isToken(Optional<String> authorization) {
         return word(authorization).flatMap(word -> token.filter(it -> it.is(word))).isPresent();
     }
 
     /** The word in this header, whatever it is worth. */
-    static Optional<String> word(Optional<String> authorization) {
+    public static Optional<String> word(Optional<String> authorization) {
         return authorization
                 .filter(header -> header.regionMatches(true, 0, SCHEME, 0, SCHEME.length()))
                 .map(header -> header.substring(SCHEME.length()).strip());
     }
 
     /** What a page that has sent the token gets for it; empty: nobody has to send one. */
-    Optional<String> session() {
+    public Optional<String> session() {
         return token.map(Token::session);
     }
 
@@ -57,7 +57,7 @@ public final class Gate {
      * @param tried whether the caller sent something that lets nobody in
      * @param hasAccounts whether people can log in
      */
-    static Problem refusal(boolean tried, boolean hasAccounts) {
+    public static Problem refusal(boolean tried, boolean hasAccounts) {
         return hasAccounts
                 ? new Problem(
                         Problem.Code.UNAUTHORIZED,

@@ -3,6 +3,26 @@ package dev.belay.http;
 import static org.apache.pekko.http.javadsl.server.PathMatchers.segment;
 
 import dev.belay.admin.Admin;
+import dev.belay.feature.access.AccessControl;
+import dev.belay.feature.access.AccessResource;
+import dev.belay.feature.access.SessionResource;
+import dev.belay.feature.backup.BackupPlanResource;
+import dev.belay.feature.backup.BackupResource;
+import dev.belay.feature.drill.DrillPlanResource;
+import dev.belay.feature.encryption.EncryptionResource;
+import dev.belay.feature.image.ImageResource;
+import dev.belay.feature.membership.MembershipResource;
+import dev.belay.feature.server.DisarmResource;
+import dev.belay.feature.server.ServerResource;
+import dev.belay.feature.status.ChangesResource;
+import dev.belay.feature.status.EventResource;
+import dev.belay.feature.status.HealthResource;
+import dev.belay.feature.status.MetricsResource;
+import dev.belay.feature.status.OverviewResource;
+import dev.belay.feature.upgrade.VersionResource;
+import dev.belay.feature.vm.DiskResource;
+import dev.belay.feature.vm.GuestResource;
+import dev.belay.feature.vm.VmResource;
 import dev.belay.http.Problem.Code;
 import java.time.Clock;
 import java.util.List;
@@ -33,7 +53,7 @@ public final class HttpApi extends AllDirectives {
     private final DiskResource disks;
     private final ImageResource images;
     private final ServerResource servers;
-    private final RosterResource roster;
+    private final MembershipResource roster;
     private final EventResource events;
     private final HealthResource health;
     private final DisarmResource disarming;
@@ -47,10 +67,10 @@ public final class HttpApi extends AllDirectives {
     private final AccessResource access;
     private final ConsoleFiles console = new ConsoleFiles();
     private final OpenApiResource description = new OpenApiResource();
-    private final Entrance entrance;
+    private final AccessControl entrance;
 
     private HttpApi(Admin admin, Limits limits, Endpoint endpoint) {
-        entrance = new Entrance(admin, limits, endpoint);
+        entrance = new AccessControl(admin, limits, endpoint);
         this.admin = admin;
         this.limits = limits;
         // Whoever comes by the entrance may ask for the VM that the path names.
@@ -62,7 +82,7 @@ public final class HttpApi extends AllDirectives {
         disks = new DiskResource(admin, limits.patience());
         images = new ImageResource(admin, limits.patience());
         servers = new ServerResource(admin, limits.patience());
-        roster = new RosterResource(admin, limits.patience(), endpoint.joinPort());
+        roster = new MembershipResource(admin, limits.patience(), endpoint.joinPort());
         events = new EventResource(admin.feed(), limits);
         health = new HealthResource(admin);
         disarming = new DisarmResource(admin, limits.patience());

@@ -110,7 +110,7 @@ public final class HttpServer {
         return binding.terminate(LAST_WORDS).thenAccept(_ -> {});
     }
 
-    static ServerSettings settings(ActorSystem<?> system) {
+    public static ServerSettings settings(ActorSystem<?> system) {
         return ServerSettings.create(Adapter.toClassic(system))
                 .withServerHeader(Optional.empty())
                 .withTransparentHeadRequests(true)

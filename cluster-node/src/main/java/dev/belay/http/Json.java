@@ -11,7 +11,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import dev.belay.decision.access.Secret;
-import dev.belay.decision.cluster.RosterEvent;
+import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
@@ -21,8 +21,8 @@ import dev.belay.model.VmName;
  * How Belay's values look in JSON: a record's components and nothing else, absent values null,
  * times in ISO 8601.
  */
-final class Json {
-    static final ObjectMapper MAPPER =
+public final class Json {
+    public static final ObjectMapper MAPPER =
             JsonMapper.builder()
                     .addModule(new Jdk8Module())
                     .addModule(new JavaTimeModule())
@@ -35,15 +35,15 @@ final class Json {
                     .addMixIn(VmName.class, Text.class)
                     .addMixIn(ServerName.class, Text.class)
                     .addMixIn(Secret.class, Hidden.class)
-                    .addMixIn(RosterEvent.TokenMade.class, WithoutHash.class)
-                    .addMixIn(RosterEvent.NodeAdded.class, WithoutHash.class)
+                    .addMixIn(MembershipEvent.TokenMade.class, WithoutHash.class)
+                    .addMixIn(MembershipEvent.NodeAdded.class, WithoutHash.class)
                     .addMixIn(Epoch.class, Number.class)
                     .addMixIn(Incarnation.class, Number.class)
                     .build();
 
     private Json() {}
 
-    static String text(Object value) {
+    public static String text(Object value) {
         try {
             return MAPPER.writeValueAsString(value);
         } catch (JsonProcessingException e) {

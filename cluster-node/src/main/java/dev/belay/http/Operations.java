@@ -19,7 +19,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  * What the OpenAPI document says of each operation's {@code x-role}. A route that is not there is
  * for root alone, so nobody can forget to protect one.
  */
-final class Operations {
+public final class Operations {
     private static final String BASE = "/api/v1";
     private static final String FOR_ANYBODY = "anybody";
     private static final String VMS = "vms";
@@ -42,7 +42,8 @@ final class Operations {
      * @param role the least that may call it; empty: anybody may, also a stranger
      * @param isOfOneVm whether the path names the VM that it is about
      */
-    record Operation(HttpMethod method, List<String> path, Optional<Role> role, boolean isOfOneVm) {
+    public record Operation(
+            HttpMethod method, List<String> path, Optional<Role> role, boolean isOfOneVm) {
         private boolean isAt(List<String> asked) {
             if (path.size() != asked.size()) {
                 return false;
@@ -56,16 +57,16 @@ final class Operations {
         }
 
         /** Whether it changes something that is not of certain VMs. */
-        boolean isOfWholeCluster() {
+        public boolean isOfWholeCluster() {
             return !method.equals(HttpMethods.GET) && !OF_PEOPLE.contains(path.get(2));
         }
 
-        boolean isForAnybody() {
+        public boolean isForAnybody() {
             return role.isEmpty();
         }
     }
 
-    static Operations read() {
+    public static Operations read() {
         try (var document = Operations.class.getResourceAsStream("openapi.yaml")) {
             var found = new ArrayList<Operation>();
             new YAMLMapper()
@@ -105,14 +106,14 @@ final class Operations {
         return List.copyOf(parts);
     }
 
-    Optional<Operation> of(HttpRequest request) {
+    public Optional<Operation> of(HttpRequest request) {
         return at(request).stream()
                 .filter(operation -> operation.method().equals(request.method()))
                 .findFirst();
     }
 
     /** What a request with another method would find at the same path. */
-    List<HttpMethod> methods(HttpRequest request) {
+    public List<HttpMethod> methods(HttpRequest request) {
         return at(request).stream().map(Operation::method).toList();
     }
 
@@ -122,7 +123,7 @@ final class Operations {
     }
 
     /** The name in a path that has one, decoded as the routes have it. */
-    static String name(HttpRequest request) {
+    public static String name(HttpRequest request) {
         return path(request).get(3);
     }
 

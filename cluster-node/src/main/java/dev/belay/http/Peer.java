@@ -16,8 +16,8 @@ import org.apache.pekko.http.javadsl.model.AttributeKey;
  * <p>A socket that its owner has closed belongs to nobody, though the kernel shows user 0 for it.
  * So only one that is connected, and has a file, is believed.
  */
-final class Peer {
-    static final AttributeKey<Peer> KEY = AttributeKey.create("peer", Peer.class);
+public final class Peer {
+    public static final AttributeKey<Peer> KEY = AttributeKey.create("peer", Peer.class);
 
     private static final List<String> TABLES = List.of("net/tcp", "net/tcp6");
     private static final String CONNECTED = "01";
@@ -50,7 +50,7 @@ final class Peer {
     }
 
     /** Whether it is root, or the user whose process this node is: they rule over it anyway. */
-    boolean isRoot() {
+    public boolean isRoot() {
         var user = user();
         return user.isPresent() && (user.getAsInt() == ROOT || user.equals(self()));
     }

@@ -11,9 +11,9 @@ import java.util.Map;
  * @param hint what to do
  * @param more members that only this kind of problem has
  */
-record Problem(Code code, String detail, String hint, Map<String, Object> more) {
+public record Problem(Code code, String detail, String hint, Map<String, Object> more) {
     /** Never renamed: programs compare them. Each is listed in docs/api.md, which a test checks. */
-    enum Code {
+    public enum Code {
         UNAUTHORIZED(401, "Missing or invalid credentials"),
         FOREIGN_PAGE(403, "Cross-site request blocked"),
         FORBIDDEN(403, "Permission denied"),
@@ -62,12 +62,12 @@ record Problem(Code code, String detail, String hint, Map<String, Object> more) 
         }
     }
 
-    Problem(Code code, String detail, String hint) {
+    public Problem(Code code, String detail, String hint) {
         this(code, detail, hint, Map.of());
     }
 
     /** The same problem, with more words around its detail. */
-    Problem with(String before, String after) {
+    public Problem with(String before, String after) {
         return new Problem(code, before + detail + after, hint, more);
     }
 

@@ -1,6 +1,8 @@
 package dev.belay.http;
 
 import dev.belay.http.Problem.Code;
+import dev.belay.input.Choice;
+import dev.belay.input.PlainText;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -11,8 +13,8 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  * A request's query parameters. Unknown ones are refused: a misspelt {@code kill} must not stop
  * gently.
  */
-record Query(Map<String, List<String>> values) {
-    static Query of(HttpRequest request, String... allowed) {
+public record Query(Map<String, List<String>> values) {
+    public static Query of(HttpRequest request, String... allowed) {
         var values = request.getUri().query().toMultiMap();
         for (var entry : values.entrySet()) {
             if (!List.of(allowed).contains(entry.getKey())) {
@@ -32,7 +34,7 @@ record Query(Map<String, List<String>> values) {
         return new Query(values);
     }
 
-    boolean flag(String name, boolean otherwise) {
+    public boolean flag(String name, boolean otherwise) {
         var value = text(name);
         return switch (value.orElse(Boolean.toString(otherwise))) {
             // "?kill" alone means true, as in "?kill=true".
@@ -47,7 +49,7 @@ record Query(Map<String, List<String>> values) {
     }
 
     /** Reads a parameter that has to be there. */
-    <E extends Enum<E>> E choice(String name, Choice<E> choice) {
+    public <E extends Enum<E>> E choice(String name, Choice<E> choice) {
         var example = "For example: ?%s=%s".formatted(name, choice.example());
         var given =
                 text(name)
@@ -64,13 +66,13 @@ record Query(Map<String, List<String>> values) {
                                 example));
     }
 
-    OptionalLong number(String name, long least, long most) {
+    public OptionalLong number(String name, long least, long most) {
         return text(name)
                 .map(value -> OptionalLong.of(number(name, value, least, most)))
                 .orElse(OptionalLong.empty());
     }
 
-    static long number(String name, String value, long least, long most) {
+    public static long number(String name, String value, long least, long most) {
         try {
             var number = Long.parseLong(value.strip());
             if (number >= least && number <= most) {
@@ -88,7 +90,7 @@ record Query(Map<String, List<String>> values) {
                 "Specify " + range + ".");
     }
 
-    Optional<String> text(String name) {
+    public Optional<String> text(String name) {
         return Optional.ofNullable(values.get(name)).map(List::getFirst);
     }
 
@@ -97,7 +99,7 @@ record Query(Map<String, List<String>> values) {
                 Code.INVALID_PARAMETER, detail + ". Nothing was changed.", hint);
     }
 
-    static String shown(String value) {
+    public static String shown(String value) {
         var clean = PlainText.marked(value);
         return clean.length() <= 60 ? clean : clean.substring(0, 60) + "…";
     }

@@ -1,8 +1,11 @@
 package dev.belay.http;
 
 import dev.belay.http.Problem.Code;
-import dev.belay.http.SpecParser.Syntax;
+import dev.belay.input.Fields;
+import dev.belay.input.FileText;
 import dev.belay.model.VmSpec;
+import dev.belay.spec.SpecParser;
+import dev.belay.spec.SpecParser.Syntax;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -12,7 +15,7 @@ import org.apache.pekko.http.javadsl.model.ContentType;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 
 /** What a request's body says, or the problem that says what is wrong with it. */
-final class RequestBody {
+public final class RequestBody {
     private static final List<String> YAML =
             List.of("application/yaml", "application/x-yaml", "text/yaml", "text/x-yaml");
 
@@ -23,9 +26,9 @@ final class RequestBody {
     /**
      * @param several whether they came as several documents or as a list; the answer is a list then
      */
-    record Specs(List<VmSpec> all, boolean several) {}
+    public record Specs(List<VmSpec> all, boolean several) {}
 
-    static Specs specs(HttpEntity.Strict body) {
+    public static Specs specs(HttpEntity.Strict body) {
         var syntax = syntax(body.getContentType());
         return switch (SpecParser.parse(text(body, A_SPEC), syntax)) {
             case SpecParser.Parsed(var spec) -> new Specs(List.of(spec), false);
@@ -36,7 +39,7 @@ final class RequestBody {
     }
 
     /** Whether one of the specifications in the body has a value for that field. */
-    static boolean names(HttpEntity.Strict body, String field) {
+    public static boolean names(HttpEntity.Strict body, String field) {
         return SpecParser.objects(text(body, A_SPEC), syntax(body.getContentType()))
                 .anyMatch(node -> node.hasNonNull(field));
     }
@@ -46,7 +49,7 @@ final class RequestBody {
      *
      * @param expected the fields, for people
      */
-    static <T> T read(HttpEntity.Strict body, String expected, Function<Fields, T> reader) {
+    public static <T> T read(HttpEntity.Strict body, String expected, Function<Fields, T> reader) {
         var what = "an object with " + expected;
         var syntax = syntax(body.getContentType());
         return switch (SpecParser.tree(text(body, what), syntax, expected)) {
@@ -64,7 +67,7 @@ final class RequestBody {
         };
     }
 
-    static ProblemException invalid(Code code, List<SpecParser.Fault> faults) {
+    public static ProblemException invalid(Code code, List<SpecParser.Fault> faults) {
         return new ProblemException(
                 new Problem(
                         code,

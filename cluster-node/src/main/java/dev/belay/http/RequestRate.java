@@ -9,7 +9,7 @@ import java.util.function.LongSupplier;
  *
  * <p>A bucket that leaks: each request takes a part of it, and each moment gives some back.
  */
-final class RequestRate {
+public final class RequestRate {
     private static final double SECOND = Duration.ofSeconds(1).toNanos();
 
     private final Limits.Rate limit;
@@ -20,14 +20,14 @@ final class RequestRate {
     /**
      * @param clock in nanoseconds; never jumps
      */
-    RequestRate(Limits.Rate limit, LongSupplier clock) {
+    public RequestRate(Limits.Rate limit, LongSupplier clock) {
         this.limit = limit;
         this.clock = clock;
         this.left = limit.atOnce();
         this.at = clock.getAsLong();
     }
 
-    synchronized boolean admitsOneMore() {
+    public synchronized boolean admitsOneMore() {
         long now = clock.getAsLong();
         left = Math.min(limit.atOnce(), left + limit.perSecond() * ((now - at) / SECOND));
         at = now;
@@ -38,7 +38,7 @@ final class RequestRate {
         return true;
     }
 
-    Problem refusal() {
+    public Problem refusal() {
         return new Problem(
                 Problem.Code.TOO_MANY_REQUESTS,
                 "This node's rate limit of %d requests per second was exceeded. Nothing was changed."

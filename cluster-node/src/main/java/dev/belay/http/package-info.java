@@ -1,7 +1,4 @@
-/**
- * A node's HTTP API, a thin layer over {@link dev.belay.admin.Admin}. It authenticates and
- * validates requests, and makes no decisions about VMs.
- */
+/** The HTTP server, its route table and its error responses. The handlers are in the features. */
 @NullMarked
 package dev.belay.http;
 

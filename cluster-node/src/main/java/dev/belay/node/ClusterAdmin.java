@@ -1,14 +1,6 @@
 package dev.belay.node;
 
 import dev.belay.admin.Admin;
-import dev.belay.admin.Delivery;
-import dev.belay.admin.Versions;
-import dev.belay.calm.AccessEntity;
-import dev.belay.calm.BackupPlanEntity;
-import dev.belay.calm.ClusterEntity;
-import dev.belay.calm.DrillPlanEntity;
-import dev.belay.calm.ImageEntity;
-import dev.belay.calm.RosterEntity;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.ClusterVersion;
 import dev.belay.cluster.DurationTally;
@@ -24,31 +16,48 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Asked;
-import dev.belay.decision.cluster.BackupPlanInput;
-import dev.belay.decision.cluster.BackupPlans;
+import dev.belay.decision.backup.BackupOrder;
+import dev.belay.decision.backup.BackupPlanInput;
+import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterLife;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.cluster.DrillPlan;
-import dev.belay.decision.cluster.DrillPlanInput;
-import dev.belay.decision.cluster.Encryption;
-import dev.belay.decision.cluster.EncryptionInput;
-import dev.belay.decision.cluster.ImageInput;
-import dev.belay.decision.cluster.Images;
 import dev.belay.decision.cluster.Outlook;
-import dev.belay.decision.cluster.Roster;
-import dev.belay.decision.cluster.RosterInput;
-import dev.belay.decision.cluster.RosterLife;
 import dev.belay.decision.cluster.Votes;
-import dev.belay.decision.overview.Concern;
-import dev.belay.decision.overview.Drill;
+import dev.belay.decision.drill.Drill;
+import dev.belay.decision.drill.plan.DrillPlan;
+import dev.belay.decision.drill.plan.DrillPlanInput;
+import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.encryption.EncryptionInput;
+import dev.belay.decision.image.ImageInput;
+import dev.belay.decision.image.Images;
+import dev.belay.decision.membership.MemberList;
+import dev.belay.decision.membership.MembershipInput;
+import dev.belay.decision.membership.MembershipLife;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.status.Concern;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.VmHistory;
 import dev.belay.decision.vm.state.VmState;
+import dev.belay.entity.AccessEntity;
+import dev.belay.entity.BackupPlanEntity;
+import dev.belay.entity.ClusterEntity;
+import dev.belay.entity.DrillPlanEntity;
+import dev.belay.entity.ImageEntity;
 import dev.belay.entity.Reply;
+import dev.belay.entity.RosterEntity;
+import dev.belay.feature.access.AccountCache;
+import dev.belay.feature.alert.Delivery;
+import dev.belay.feature.backup.BackupStarter;
+import dev.belay.feature.backup.DailyBackups;
+import dev.belay.feature.drill.DrillRunner;
+import dev.belay.feature.encryption.EncryptionSync;
+import dev.belay.feature.upgrade.VersionUpgrader;
+import dev.belay.feature.upgrade.Versions;
+import dev.belay.feature.vm.ConsoleLogs;
+import dev.belay.fencing.FenceAgentMonitor;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.LeaseTerms;
@@ -59,7 +68,6 @@ import dev.belay.model.VmSpec;
 import dev.belay.persistence.kryo.KryoSerializer;
 import dev.belay.persistence.raft.JournalException;
 import dev.belay.persistence.raft.RaftJournal;
-import dev.belay.replica.BackupOrder;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.Fitness;
@@ -93,7 +101,7 @@ import org.apache.pekko.actor.typed.javadsl.AskPattern;
 import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
 
 /** {@link Admin} over the sharded entities and this node's copy of the journal. */
-final class ClusterAdmin implements Admin {
+public final class ClusterAdmin implements Admin {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(8);
     private static final Duration SHOW_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration CHECK_TIMEOUT = Duration.ofSeconds(3);
@@ -122,15 +130,15 @@ final class ClusterAdmin implements Admin {
     private final Optional<ServerLook> look;
     private final TimeOfOthers time;
     private final OpenEndpoints endpoints;
-    private final FenceAgentWatch fenceAgents;
-    private final VersionKeeper versions;
-    private final KnownAccounts accounts;
+    private final FenceAgentMonitor fenceAgents;
+    private final VersionUpgrader versions;
+    private final AccountCache accounts;
     private final boolean isListed;
     private final VmRegister register;
-    private final Consoles consoles;
+    private final ConsoleLogs consoles;
     private volatile Supplier<List<Delivery>> alertTest = List::of;
     private volatile Function<ServerName, Optional<NodeReport>> reports = _ -> Optional.empty();
-    private volatile Optional<DrillKeeper> drills = Optional.empty();
+    private volatile Optional<DrillRunner> drills = Optional.empty();
 
     ClusterAdmin(
             ActorSystem<?> system,
@@ -145,9 +153,9 @@ final class ClusterAdmin implements Admin {
             Optional<ServerLook> look,
             TimeOfOthers time,
             OpenEndpoints endpoints,
-            FenceAgentWatch fenceAgents,
-            VersionKeeper versions,
-            KnownAccounts accounts,
+            FenceAgentMonitor fenceAgents,
+            VersionUpgrader versions,
+            AccountCache accounts,
             boolean isListed) {
         this.versions = versions;
         this.accounts = accounts;
@@ -166,7 +174,7 @@ final class ClusterAdmin implements Admin {
         this.journal = journal;
         this.look = look;
         this.register = VmRegister.of(model, journal);
-        this.consoles = new Consoles(this::readConsole);
+        this.consoles = new ConsoleLogs(this::readConsole);
     }
 
     @Override
@@ -281,15 +289,16 @@ final class ClusterAdmin implements Admin {
     }
 
     @Override
-    public CompletionStage<Outcome<Roster>> request(RosterInput request, Optional<Asked> by) {
+    public CompletionStage<Outcome<MemberList>> request(
+            MembershipInput request, Optional<Asked> by) {
         if (!isListed) {
             // Nodes of earlier releases know no list in the journal.
             return CompletableFuture.completedFuture(
-                    new Outcome.Refused<>(Reason.UNSUPPORTED, RosterLife.IN_CONFIGURATION));
+                    new Outcome.Refused<>(Reason.UNSUPPORTED, MembershipLife.IN_CONFIGURATION));
         }
         return ClusterSharding.get(system)
                 .entityRefFor(RosterEntity.KEY, RosterEntity.ID)
-                .<Reply<Roster>>ask(
+                .<Reply<MemberList>>ask(
                         replyTo -> new RosterEntity.Petition(request, by, replyTo), REQUEST_TIMEOUT)
                 .thenApply(reply -> outcome(reply, roster -> roster));
     }
@@ -347,12 +356,12 @@ final class ClusterAdmin implements Admin {
     @Override
     public CompletionStage<Outcome<Encryption>> request(
             EncryptionInput request, Optional<Asked> by) {
-        return versions.refusal(EncryptionKeeper.SINCE)
+        return versions.refusal(EncryptionSync.SINCE)
                 .<CompletionStage<Outcome<Encryption>>>map(why ->
                         CompletableFuture.completedFuture(
                                 new Outcome.Refused<>(Reason.CONFLICT, why)))
                 .orElseGet(() ->
-                        EncryptionKeeper.ask(system, request, by)
+                        EncryptionSync.ask(system, request, by)
                                 .thenApply(reply -> outcome(reply, state -> state)));
     }
 
@@ -696,7 +705,7 @@ final class ClusterAdmin implements Admin {
     }
 
     /** Whoever sends alerts needs this object first. */
-    void alertsAre(
+    public void alertsAre(
             Supplier<List<Delivery>> test, Function<ServerName, Optional<NodeReport>> known) {
         alertTest = test;
         reports = known;
@@ -724,7 +733,7 @@ final class ClusterAdmin implements Admin {
 
     @Override
     public CompletionStage<Outcome<DrillPlan>> request(DrillPlanInput request, Optional<Asked> by) {
-        return versions.refusal(DrillKeeper.SINCE)
+        return versions.refusal(DrillRunner.SINCE)
                 .<CompletionStage<Outcome<DrillPlan>>>map(why ->
                         CompletableFuture.completedFuture(
                                 new Outcome.Refused<>(Reason.CONFLICT, why)))
@@ -743,7 +752,7 @@ final class ClusterAdmin implements Admin {
     }
 
     /** Whoever watches drills needs this object first. */
-    void drillsAre(DrillKeeper keeper) {
+    void drillsAre(DrillRunner keeper) {
         drills = Optional.of(keeper);
     }
 
@@ -961,6 +970,6 @@ final class ClusterAdmin implements Admin {
     @Override
     public List<ServerName> drillsInProgress() {
 
-        return drills.map(DrillKeeper::inProgress).orElse(List.of());
+        return drills.map(DrillRunner::inProgress).orElse(List.of());
     }
 }

@@ -2,6 +2,7 @@ package dev.belay.node;
 
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.VmName;
+import dev.belay.os.PeriodicTask;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Comparator;
@@ -30,7 +31,7 @@ final class DeciderWatch implements AutoCloseable {
     private final Supplier<Collection<Present>> active;
     private final Predicate<VmName> decidedHere;
     private final Consumer<VmName> wake;
-    private final EachSecond looks;
+    private final PeriodicTask looks;
 
     /**
      * @param active VMs that need somebody who decides
@@ -46,7 +47,7 @@ final class DeciderWatch implements AutoCloseable {
         this.active = active;
         this.decidedHere = decidedHere;
         this.wake = wake;
-        this.looks = new EachSecond("decider-watch", "start VM coordinators", this::look);
+        this.looks = new PeriodicTask("decider-watch", "start VM coordinators", this::look);
     }
 
     void start() {

@@ -6,6 +6,7 @@ import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.fit.Leadership;
 import dev.belay.model.ServerName;
+import dev.belay.os.PeriodicTask;
 import dev.belay.persistence.raft.RaftJournal;
 import java.util.Set;
 import org.slf4j.Logger;
@@ -21,7 +22,7 @@ final class LeaderPlacing implements AutoCloseable {
     private final NodeDirectory directory;
     private final ClusterModel model;
     private final RaftJournal journal;
-    private final EachSecond looks;
+    private final PeriodicTask looks;
 
     private Leadership leadership = Leadership.NEW; // Of the looks' thread only.
 
@@ -29,7 +30,7 @@ final class LeaderPlacing implements AutoCloseable {
         this.directory = directory;
         this.model = model;
         this.journal = journal;
-        this.looks = new EachSecond("leader-placing", "check Raft leader placement", this::look);
+        this.looks = new PeriodicTask("leader-placing", "check Raft leader placement", this::look);
     }
 
     void start() {

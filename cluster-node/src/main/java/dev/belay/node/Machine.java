@@ -2,6 +2,7 @@ package dev.belay.node;
 
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.QemusOfOthers;
+import dev.belay.config.NodeSettings;
 import dev.belay.model.ServerName;
 import dev.belay.qemu.QemuHypervisor;
 import dev.belay.qemu.network.TapNames;

@@ -1,6 +1,8 @@
 package dev.belay.node;
 
-import dev.belay.node.config.BadConfiguration;
+import dev.belay.config.BadConfiguration;
+import dev.belay.config.Manual;
+import dev.belay.config.NodeSettings;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import org.slf4j.bridge.SLF4JBridgeHandler;

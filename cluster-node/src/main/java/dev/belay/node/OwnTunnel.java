@@ -1,10 +1,13 @@
 package dev.belay.node;
 
 import com.typesafe.config.Config;
+import dev.belay.config.HostAddress;
+import dev.belay.config.NodeSettings;
 import dev.belay.model.ServerName;
-import dev.belay.node.config.HostAddress;
+import dev.belay.os.PeriodicTask;
+import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.host.Tool;
+import dev.belay.setup.LocalHost;
 import dev.belay.tunnel.SystemTools;
 import dev.belay.tunnel.Tunnel;
 import dev.belay.tunnel.TunnelFirewall;
@@ -26,7 +29,7 @@ import java.util.function.Supplier;
 /** This node's end of the tunnel, with what the node's configuration says. */
 public final class OwnTunnel {
     /** Below the data folder. */
-    static final String FOLDER = "tunnel";
+    public static final String FOLDER = "tunnel";
 
     private static final Duration LIMIT = Duration.ofSeconds(5);
 
@@ -53,12 +56,12 @@ public final class OwnTunnel {
                         OwnTunnel::run,
                         new TunnelFirewall(OwnTunnel::run, ports(settings, own)));
         tunnel.start();
-        new EachSecond("tunnel", "maintain the tunnel", tunnel::watch).start();
+        new PeriodicTask("tunnel", "maintain the tunnel", tunnel::watch).start();
         return tunnel;
     }
 
     /** WireGuard knows no names. Empty: this one is not known now. */
-    static Optional<String> numeric(String address) {
+    public static Optional<String> numeric(String address) {
         try {
             return Optional.of(InetAddress.getByName(HostAddress.alone(address)).getHostAddress());
         } catch (UnknownHostException _) {
@@ -67,7 +70,7 @@ public final class OwnTunnel {
     }
 
     /** Whether WireGuard could reach others from this address: it does so over IPv4 only. */
-    static boolean isUsable(String address) {
+    public static boolean isUsable(String address) {
         return numeric(address).filter(number -> !number.contains(":")).isPresent();
     }
 
@@ -75,13 +78,13 @@ public final class OwnTunnel {
      * Before this machine becomes a node: one that was here before may have left its tunnel in the
      * kernel, by which nobody would hear the new one.
      */
-    static void clear() {
+    public static void clear() {
         Tunnel.clear(OwnTunnel::run);
     }
 
     /** See {@link Tunnel#suspicion}. */
-    static Optional<String> suspicion(Path config) {
-        return Tunnel.suspicion(OwnTunnel::run, ThisMachine.number(config, "belay.tunnel.port"));
+    public static Optional<String> suspicion(Path config) {
+        return Tunnel.suspicion(OwnTunnel::run, LocalHost.number(config, "belay.tunnel.port"));
     }
 
     private static String program(String configured) {
@@ -104,13 +107,13 @@ public final class OwnTunnel {
     }
 
     /** Probes once, and refuses rather than go on unencrypted on a guess. */
-    static WireGuard here(Path config) {
-        return certain(wireGuard(ThisMachine.text(config, "belay.tunnel.program")));
+    public static WireGuard here(Path config) {
+        return certain(wireGuard(LocalHost.text(config, "belay.tunnel.program")));
     }
 
     static WireGuard certain(WireGuard probed) {
         if (probed.engine() == WireGuard.Engine.UNKNOWN) {
-            throw new ThisMachine.Refusal(
+            throw new LocalHost.Refusal(
                     "Cannot determine whether this machine supports WireGuard encryption: %s. Run 'modprobe wireguard' and try again"
                             .formatted(probed.why()));
         }
@@ -118,7 +121,7 @@ public final class OwnTunnel {
     }
 
     /** The public half of this machine's key; empty: it cannot encrypt. */
-    static Optional<String> keyForJoining(Path config, Path folder) throws IOException {
+    public static Optional<String> keyForJoining(Path config, Path folder) throws IOException {
         return here(config).works()
                 ? Optional.of(TunnelKey.of(folder.resolve("key")).inPublic())
                 : Optional.empty();
@@ -129,7 +132,7 @@ public final class OwnTunnel {
      *
      * @param welcome the cluster's answer
      */
-    static TunnelPlan plan(Config welcome, ServerName self) {
+    public static TunnelPlan plan(Config welcome, ServerName self) {
         if (!welcome.hasPath("encryption")) {
             return TunnelPlan.NONE;
         }

@@ -1,7 +1,5 @@
 package dev.belay.node;
 
-import dev.belay.clock.BootClock;
-import dev.belay.clock.PauseWatch;
 import dev.belay.cluster.Build;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.DisarmCountdown;
@@ -18,19 +16,40 @@ import dev.belay.cluster.QuickSplitBrainResolver;
 import dev.belay.cluster.ReturningServers;
 import dev.belay.cluster.TimeOfOthers;
 import dev.belay.cluster.VmsHere;
+import dev.belay.config.HostAddress;
+import dev.belay.config.Manual;
+import dev.belay.config.NodeSettings;
 import dev.belay.decision.server.ServerState;
+import dev.belay.feature.access.AccountCache;
+import dev.belay.feature.access.RemoteEndpoint;
+import dev.belay.feature.alert.AlertFeature;
+import dev.belay.feature.backup.DailyBackups;
+import dev.belay.feature.drill.DrillRunner;
+import dev.belay.feature.drill.MonthlyDrills;
+import dev.belay.feature.encryption.EncryptionSync;
+import dev.belay.feature.image.ImageSync;
+import dev.belay.feature.membership.JoinPort;
+import dev.belay.feature.membership.MembershipSync;
+import dev.belay.feature.membership.VoterReconciler;
+import dev.belay.feature.upgrade.OldVersionCleanup;
+import dev.belay.feature.upgrade.VersionUpgrader;
+import dev.belay.fencing.FenceAgentCheck;
+import dev.belay.fencing.FenceAgentLock;
+import dev.belay.fencing.FenceAgentMetadata;
+import dev.belay.fencing.FenceAgentMonitor;
+import dev.belay.fencing.FenceAgentProgram;
+import dev.belay.fencing.FenceAgentReport;
 import dev.belay.http.Endpoint;
-import dev.belay.http.Fingerprint;
 import dev.belay.http.HttpServer;
-import dev.belay.http.JoinPort;
 import dev.belay.http.Limits;
-import dev.belay.http.OwnCertificate;
 import dev.belay.installed.InstalledVersions;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.VmName;
 import dev.belay.node.NodeGuardian.ServerParts;
-import dev.belay.node.config.HostAddress;
+import dev.belay.os.BootClock;
+import dev.belay.os.PauseWatch;
+import dev.belay.os.PeriodicTask;
 import dev.belay.persistence.kryo.VersionSetup;
 import dev.belay.persistence.raft.JournalExtension;
 import dev.belay.persistence.raft.JournalSettings;
@@ -42,6 +61,8 @@ import dev.belay.replica.FloorFiles;
 import dev.belay.replica.ServerLook;
 import dev.belay.server.IncarnationFile;
 import dev.belay.server.ServerNode;
+import dev.belay.tls.Fingerprint;
+import dev.belay.tls.SelfSignedCertificate;
 import dev.belay.tunnel.Tunnel;
 import java.io.IOException;
 import java.time.Clock;
@@ -90,7 +111,7 @@ public final class RunningNode {
             super(message);
         }
 
-        CannotStart(String message, Throwable cause) {
+        public CannotStart(String message, Throwable cause) {
             super(message, cause);
         }
     }
@@ -330,13 +351,13 @@ public final class RunningNode {
         endpoints.start();
         var agents = settings.fenceAgents().agents();
         var metadata = new FenceAgentMetadata();
-        var turns = new FenceAgentTurns();
+        var turns = new FenceAgentLock();
         var fenceAgents = new FenceAgentProgram(agents, metadata, turns);
         var agentWatch =
-                new FenceAgentWatch(
+                new FenceAgentMonitor(
                         settings.directory(),
                         agents,
-                        new FenceAgentLook(metadata),
+                        new FenceAgentCheck(metadata),
                         turns,
                         fenceAgents,
                         model::isReachable,
@@ -369,7 +390,7 @@ public final class RunningNode {
         var leading = new LeaderPlacing(settings.directory(), model, journal);
         leading.start();
         var versions =
-                new VersionKeeper(
+                new VersionUpgrader(
                         system,
                         settings.directory(),
                         journal,
@@ -380,7 +401,7 @@ public final class RunningNode {
         versions.start();
         InstalledVersions.here()
                 .ifPresent(installed ->
-                        OldVersions.keepDeleting(
+                        OldVersionCleanup.keepDeleting(
                                 installed,
                                 journal::version,
                                 server.map(parts -> parts.hypervisor().look().qemuBuilds())
@@ -395,7 +416,7 @@ public final class RunningNode {
                         startAnew,
                         () -> leave(settings, model, wiring, tunnel));
         var accounts =
-                new KnownAccounts(
+                new AccountCache(
                         model,
                         journal::version,
                         () -> NodeGuardian.shardAccounts(system, settings.directory()),
@@ -408,11 +429,11 @@ public final class RunningNode {
         var accountsWatch = accounts.looks();
         accountsWatch.start();
         var encryption =
-                new EncryptionKeeper(system, settings.directory(), model, journal, tunnel).looks();
+                new EncryptionSync(system, settings.directory(), model, journal, tunnel).looks();
         encryption.start();
         var images =
                 server.map(parts ->
-                        new ImageKeeper(
+                        new ImageSync(
                                         system,
                                         settings.directory(),
                                         model,
@@ -420,7 +441,7 @@ public final class RunningNode {
                                         parts.hypervisor().look().images(),
                                         arrival::knowsAll)
                                 .looks());
-        images.ifPresent(EachSecond::start);
+        images.ifPresent(PeriodicTask::start);
         var deciders =
                 new DeciderWatch(
                         journal::isLeader,
@@ -450,10 +471,10 @@ public final class RunningNode {
                     leading.close();
                     versions.close();
                     deciders.close();
-                    keepers.forEach(EachSecond::close);
+                    keepers.forEach(PeriodicTask::close);
                     accountsWatch.close();
                     encryption.close();
-                    images.ifPresent(EachSecond::close);
+                    images.ifPresent(PeriodicTask::close);
                     agentWatch.close();
                     patient.close();
                     arrival.close();
@@ -479,11 +500,11 @@ public final class RunningNode {
                         versions,
                         accounts,
                         settings.roster().isPresent());
-        var named = OuterEndpoint.named(settings);
-        var alerts = Monitoring.of(settings, admin, journal::isLeader, lifeline, named);
+        var named = RemoteEndpoint.named(settings);
+        var alerts = AlertFeature.of(settings, admin, journal::isLeader, lifeline, named);
         system.getWhenTerminated().whenComplete((_, _) -> alerts.close());
         var drills =
-                new DrillKeeper(
+                new DrillRunner(
                         admin,
                         settings.directory(),
                         wiring.drills(),
@@ -509,7 +530,7 @@ public final class RunningNode {
                         .orElse(named);
         serve(endpoint, system, admin);
         endpoint.outside()
-                .map(outside -> OuterEndpoint.keep(system, outside, admin))
+                .map(outside -> RemoteEndpoint.keep(system, outside, admin))
                 .ifPresent(watch -> {
                     watch.start();
                     system.getWhenTerminated().whenComplete((_, _) -> watch.close());
@@ -520,7 +541,7 @@ public final class RunningNode {
     }
 
     /** Those who follow the journal's list of nodes, if it has one. */
-    private static List<EachSecond> keepers(
+    private static List<PeriodicTask> keepers(
             NodeSettings settings,
             ActorSystem<?> system,
             ClusterModel model,
@@ -532,7 +553,7 @@ public final class RunningNode {
         }
         var keepers =
                 List.of(
-                        new RosterKeeper(
+                        new MembershipSync(
                                         system,
                                         settings,
                                         settings.roster().get(),
@@ -541,8 +562,9 @@ public final class RunningNode {
                                         startAnew,
                                         leave)
                                 .looks(),
-                        new VoterKeeper(model, journal, settings.number("journal.port")).looks());
-        keepers.forEach(EachSecond::start);
+                        new VoterReconciler(model, journal, settings.number("journal.port"))
+                                .looks());
+        keepers.forEach(PeriodicTask::start);
         return keepers;
     }
 
@@ -571,10 +593,10 @@ public final class RunningNode {
             NodeSettings settings, ActorSystem<?> system, ClusterAdmin admin) {
         var address = HostAddress.alone(settings.self().address());
         int port = settings.number("cluster.join-port");
-        OwnCertificate certificate;
+        SelfSignedCertificate certificate;
         try {
             certificate =
-                    OwnCertificate.in(
+                    SelfSignedCertificate.in(
                             settings.dataDir(),
                             settings.self().name().value(),
                             address,

@@ -1,11 +1,12 @@
 package dev.belay.node;
 
+import dev.belay.config.NodeSettings;
 import dev.belay.health.DriveSensor;
 import dev.belay.health.MemorySensor;
 import dev.belay.health.PressureSensor;
 import dev.belay.health.TemperatureSensor;
+import dev.belay.os.Tool;
 import dev.belay.qemu.disk.DiskSensor;
-import dev.belay.qemu.host.Tool;
 import dev.belay.qemu.uplink.UplinkSensor;
 import dev.belay.server.Sensor;
 import dev.belay.server.Uplinks;

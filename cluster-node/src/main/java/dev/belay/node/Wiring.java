@@ -1,6 +1,5 @@
 package dev.belay.node;
 
-import dev.belay.calm.ClusterEntity;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.ClusterVersion;
 import dev.belay.cluster.Membership;
@@ -13,6 +12,8 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.fit.FailoverCandidates;
 import dev.belay.decision.vm.fit.OutOfReach;
 import dev.belay.decision.vm.state.Rights;
+import dev.belay.entity.ClusterEntity;
+import dev.belay.feature.drill.DrillRunner;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
@@ -50,7 +51,7 @@ import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
  * Who talks to whom: entities to entities by sharding, entities to servers by their well-known
  * path.
  */
-final class Wiring implements VmSurroundings, ServerSurroundings {
+public final class Wiring implements VmSurroundings, ServerSurroundings {
     private static final Duration AGREE_TIMEOUT = Duration.ofSeconds(3);
 
     private final ActorSystem<?> system;
@@ -319,13 +320,13 @@ final class Wiring implements VmSurroundings, ServerSurroundings {
     /**
      * The server's actor by its path alone: whichever process of that node is up gets the message.
      */
-    ActorRef<ServerNode.Message> server(NodeDirectory.Node node) {
+    public ActorRef<ServerNode.Message> server(NodeDirectory.Node node) {
         return actor(node, ServerNode.ACTOR_NAME);
     }
 
     /** That part of each server which cuts it off for a drill. */
-    DrillKeeper.Servers drills() {
-        return new DrillKeeper.Servers() {
+    DrillRunner.Servers drills() {
+        return new DrillRunner.Servers() {
             @Override
             public CompletionStage<DrillActor.Consent> ask(
                     ServerName server,

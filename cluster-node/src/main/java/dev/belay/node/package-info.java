@@ -1,4 +1,4 @@
-/** The node process: startup, wiring, background tasks, and the commands that set up a node. */
+/** The node process: startup, wiring, the list of features, and shutdown. */
 @NullMarked
 package dev.belay.node;
 

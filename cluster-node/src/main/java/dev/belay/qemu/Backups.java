@@ -1,5 +1,7 @@
 package dev.belay.qemu;
 
+import dev.belay.decision.backup.BackupJob;
+import dev.belay.decision.backup.BackupOrder;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.qemu.backup.Backup;
@@ -7,8 +9,6 @@ import dev.belay.qemu.backup.BackupSource;
 import dev.belay.qemu.backup.OfflineSource;
 import dev.belay.qemu.backup.SnapshotSource;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.replica.BackupJob;
-import dev.belay.replica.BackupOrder;
 import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package dev.belay.qemu;
 
-import dev.belay.qemu.host.Tool;
+import dev.belay.os.Tool;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;

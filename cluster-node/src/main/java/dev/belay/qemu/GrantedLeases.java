@@ -1,8 +1,8 @@
 package dev.belay.qemu;
 
-import dev.belay.clock.BootClock;
 import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
+import dev.belay.os.BootClock;
 import dev.belay.replica.HypervisorException;
 import java.time.Duration;
 import java.util.Map;

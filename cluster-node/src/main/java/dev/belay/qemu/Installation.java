@@ -1,9 +1,9 @@
 package dev.belay.qemu;
 
 import dev.belay.model.Firmware;
+import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuBuild;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.host.Tool;
 import dev.belay.qemu.network.Gate;
 import dev.belay.qemu.replica.GuestCpu;
 import dev.belay.replica.HypervisorException;

@@ -1,10 +1,10 @@
 package dev.belay.qemu;
 
+import dev.belay.os.DurableFile;
 import dev.belay.qemu.host.QemuBuild;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.Waiting;
 import dev.belay.qemu.replica.GuestCpu;
-import dev.belay.replica.DurableFile;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.ByteBuffer;

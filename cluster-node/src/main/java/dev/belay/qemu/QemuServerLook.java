@@ -2,13 +2,13 @@ package dev.belay.qemu;
 
 import dev.belay.cluster.QemuBuilds;
 import dev.belay.decision.Qemu;
+import dev.belay.decision.backup.BackupJob;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.qemu.disk.LegInventory;
 import dev.belay.qemu.host.Waiting;
 import dev.belay.qemu.replica.ConsoleLogs;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.replica.BackupJob;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.Fitness;

@@ -1,9 +1,9 @@
 package dev.belay.qemu;
 
 import dev.belay.model.ClusterImage;
+import dev.belay.os.DurableFile;
 import dev.belay.qemu.disk.ImagePaths;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.replica.DurableFile;
 import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore;

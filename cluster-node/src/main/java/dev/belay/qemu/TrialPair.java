@@ -1,6 +1,5 @@
 package dev.belay.qemu;
 
-import dev.belay.clock.BootClock;
 import dev.belay.decision.Past;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
@@ -13,6 +12,7 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.os.BootClock;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.Waiting;

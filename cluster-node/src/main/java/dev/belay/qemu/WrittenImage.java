@@ -1,7 +1,7 @@
 package dev.belay.qemu;
 
 import dev.belay.backup.Checksum;
-import dev.belay.replica.DurableFile;
+import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;

@@ -1,6 +1,5 @@
 package dev.belay.tls;
 
-import dev.belay.http.Fingerprint;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;

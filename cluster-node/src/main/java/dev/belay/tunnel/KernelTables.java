@@ -1,6 +1,6 @@
 package dev.belay.tunnel;
 
-import dev.belay.kernel.KernelSocket;
+import dev.belay.os.KernelSocket;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

@@ -1,7 +1,7 @@
 package dev.belay.tunnel;
 
-import dev.belay.decision.cluster.Encryption;
-import dev.belay.decision.cluster.Encryption.NodeKey;
+import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.encryption.Encryption.NodeKey;
 import dev.belay.model.ServerName;
 import java.io.IOException;
 import java.nio.channels.FileChannel;

@@ -1,8 +1,8 @@
 package dev.belay.backup;
 
+import dev.belay.decision.backup.BackupOrder;
 import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;
-import dev.belay.replica.BackupOrder;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

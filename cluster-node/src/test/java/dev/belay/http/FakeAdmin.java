@@ -1,8 +1,6 @@
 package dev.belay.http;
 
 import dev.belay.admin.Admin;
-import dev.belay.admin.Delivery;
-import dev.belay.admin.Versions;
 import dev.belay.cluster.Build;
 import dev.belay.cluster.ClusterVersion;
 import dev.belay.cluster.DurationTally;
@@ -23,46 +21,50 @@ import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.AccessLife;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Asked;
-import dev.belay.decision.cluster.BackupPlanEvent;
-import dev.belay.decision.cluster.BackupPlanInput;
-import dev.belay.decision.cluster.BackupPlanLife;
-import dev.belay.decision.cluster.BackupPlans;
+import dev.belay.decision.backup.BackupOrder;
+import dev.belay.decision.backup.BackupPlanEvent;
+import dev.belay.decision.backup.BackupPlanInput;
+import dev.belay.decision.backup.BackupPlanLife;
+import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterLife;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
-import dev.belay.decision.cluster.DrillPlan;
-import dev.belay.decision.cluster.DrillPlanEvent;
-import dev.belay.decision.cluster.DrillPlanInput;
-import dev.belay.decision.cluster.DrillPlanLife;
-import dev.belay.decision.cluster.Encryption;
-import dev.belay.decision.cluster.EncryptionEvent;
-import dev.belay.decision.cluster.EncryptionInput;
-import dev.belay.decision.cluster.EncryptionLife;
-import dev.belay.decision.cluster.ImageEvent;
-import dev.belay.decision.cluster.ImageInput;
-import dev.belay.decision.cluster.ImageLife;
-import dev.belay.decision.cluster.Images;
 import dev.belay.decision.cluster.Outlook;
-import dev.belay.decision.cluster.Roster;
-import dev.belay.decision.cluster.RosterEvent;
-import dev.belay.decision.cluster.RosterInput;
-import dev.belay.decision.cluster.RosterLife;
-import dev.belay.decision.overview.Concern;
-import dev.belay.decision.overview.Drill;
-import dev.belay.decision.overview.WhatIf;
+import dev.belay.decision.drill.Drill;
+import dev.belay.decision.drill.plan.DrillPlan;
+import dev.belay.decision.drill.plan.DrillPlanEvent;
+import dev.belay.decision.drill.plan.DrillPlanInput;
+import dev.belay.decision.drill.plan.DrillPlanLife;
+import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.encryption.EncryptionEvent;
+import dev.belay.decision.encryption.EncryptionInput;
+import dev.belay.decision.encryption.EncryptionLife;
+import dev.belay.decision.image.ImageEvent;
+import dev.belay.decision.image.ImageInput;
+import dev.belay.decision.image.ImageLife;
+import dev.belay.decision.image.Images;
+import dev.belay.decision.membership.MemberList;
+import dev.belay.decision.membership.MembershipEvent;
+import dev.belay.decision.membership.MembershipInput;
+import dev.belay.decision.membership.MembershipLife;
 import dev.belay.decision.server.Losses;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerHistory;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerLife;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.status.Concern;
+import dev.belay.decision.status.WhatIf;
 import dev.belay.decision.vm.life.Context;
 import dev.belay.decision.vm.life.VmLife;
 import dev.belay.decision.vm.state.VmHistory;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.feature.alert.Delivery;
+import dev.belay.feature.status.ClusterObserver;
+import dev.belay.feature.upgrade.Versions;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.ImageNames;
@@ -71,7 +73,6 @@ import dev.belay.model.PairAddress;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
-import dev.belay.replica.BackupOrder;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.Fitness;
 import dev.belay.replica.GuestDoor;
@@ -101,32 +102,33 @@ import org.apache.pekko.util.ByteString;
  * nothing.
  */
 public final class FakeAdmin implements Admin {
-    static final ServerName ALPHA = new ServerName("alpha");
-    static final ServerName BETA = new ServerName("beta");
+    public static final ServerName ALPHA = new ServerName("alpha");
+    public static final ServerName BETA = new ServerName("beta");
     static final Qemu QEMU =
             new Qemu("11.1.3", "pc-i440fx-11.1", "kvm", "default", Optional.empty());
     public static final Instant START = Instant.parse("2026-11-01T12:00:00Z");
 
     private final Map<String, VmState> vms = new TreeMap<>();
-    final FakeFeed feed = new FakeFeed();
-    final List<VmInput.Request> requests = new CopyOnWriteArrayList<>();
-    volatile Map<ServerName, List<String>> obstacles = Map.of(ALPHA, List.of(), BETA, List.of());
+    public final FakeFeed feed = new FakeFeed();
+    public final List<VmInput.Request> requests = new CopyOnWriteArrayList<>();
+    public volatile Map<ServerName, List<String>> obstacles =
+            Map.of(ALPHA, List.of(), BETA, List.of());
 
     /** What each server finds in the files of disks; otherwise what their names tell. */
-    volatile Map<ServerName, Map<String, String>> formats = Map.of();
+    public volatile Map<ServerName, Map<String, String>> formats = Map.of();
 
     /** The VM that is refused whatever is asked for. */
-    volatile String refused = "";
+    public volatile String refused = "";
 
     public volatile List<String> warnings = List.of();
     volatile Optional<RuntimeException> failure = Optional.empty();
     public volatile boolean silent;
 
     /** So many requests are carried out, and their answers lost. */
-    final AtomicInteger lost = new AtomicInteger();
+    public final AtomicInteger lost = new AtomicInteger();
 
     volatile int version = ClusterVersion.FIRST;
-    volatile boolean betaIsOld;
+    public volatile boolean betaIsOld;
     volatile boolean broken;
     public volatile boolean cutOff;
     public volatile Readiness readiness = new Readiness(true, "", ALPHA, Optional.of("alpha"));
@@ -148,7 +150,7 @@ public final class FakeAdmin implements Admin {
     volatile ClusterState cluster = ClusterState.NEW;
     private int behind;
     private Optional<ServerState> earlier = Optional.empty();
-    volatile ServerState alpha =
+    public volatile ServerState alpha =
             new ServerState.Live(
                     new ServerState.Server(
                             ALPHA, new Incarnation(1), "boot", 1024, Optional.empty()),
@@ -164,31 +166,31 @@ public final class FakeAdmin implements Admin {
     private Instant now = START;
 
     /** The list of nodes, if the journal has it. */
-    public volatile Roster roster = Roster.NEW;
+    public volatile MemberList roster = MemberList.NEW;
 
     private volatile Encryption encryption = Encryption.NEW;
 
     /** Alpha is the first node of a cluster that was founded without a list. */
     public void found() {
-        var founder = new Roster.Seat(ALPHA, false, "10.0.0.11", "alpha");
-        roster = RosterLife.apply(roster, new RosterEvent.ClusterFounded(START, founder));
+        var founder = new MemberList.Member(ALPHA, false, "10.0.0.11", "alpha");
+        roster = MembershipLife.apply(roster, new MembershipEvent.ClusterFounded(START, founder));
     }
 
     @Override
-    public synchronized CompletionStage<Outcome<Roster>> request(
-            RosterInput request, Optional<Asked> by) {
+    public synchronized CompletionStage<Outcome<MemberList>> request(
+            MembershipInput request, Optional<Asked> by) {
         if (!roster.isFounded()) {
             return CompletableFuture.completedFuture(
-                    new Outcome.Refused<>(Reason.UNSUPPORTED, RosterLife.IN_CONFIGURATION));
+                    new Outcome.Refused<>(Reason.UNSUPPORTED, MembershipLife.IN_CONFIGURATION));
         }
         return CompletableFuture.completedFuture(
-                switch (RosterLife.decide(roster, START, request)) {
-                    case Accepted<RosterEvent, Void>(var events, _) -> {
-                        events.forEach(event -> roster = RosterLife.apply(roster, event));
+                switch (MembershipLife.decide(roster, START, request)) {
+                    case Accepted<MembershipEvent, Void>(var events, _) -> {
+                        events.forEach(event -> roster = MembershipLife.apply(roster, event));
                         yield new Outcome.Done<>(roster);
                     }
-                    case Ignored<RosterEvent, Void> _ -> new Outcome.Done<>(roster);
-                    case Rejected<RosterEvent, Void>(var reason, var message) ->
+                    case Ignored<MembershipEvent, Void> _ -> new Outcome.Done<>(roster);
+                    case Rejected<MembershipEvent, Void>(var reason, var message) ->
                             new Outcome.Refused<>(reason, message);
                 });
     }
@@ -277,10 +279,11 @@ public final class FakeAdmin implements Admin {
     private volatile Images images = Images.NEW;
 
     /** What others do before the removal of an image is stored. */
-    volatile Runnable meanwhile = () -> {};
+    public volatile Runnable meanwhile = () -> {};
 
     /** What each server lacks of the images; both answer, and beta has none. */
-    volatile Map<ServerName, Map<String, String>> copies = Map.of(ALPHA, Map.of(), BETA, Map.of());
+    public volatile Map<ServerName, Map<String, String>> copies =
+            Map.of(ALPHA, Map.of(), BETA, Map.of());
 
     @Override
     public synchronized CompletionStage<Outcome<Images>> request(ImageInput request, Asked by) {
@@ -475,7 +478,7 @@ public final class FakeAdmin implements Admin {
     public volatile Optional<String> says = Optional.empty();
 
     /** What people typed. */
-    final List<String> typed = new CopyOnWriteArrayList<>();
+    public final List<String> typed = new CopyOnWriteArrayList<>();
 
     @Override
     public CompletionStage<Outcome<GuestStreams>> open(VmState.Present vm, GuestDoor door) {
@@ -538,7 +541,7 @@ public final class FakeAdmin implements Admin {
     @Override
     public synchronized CompletionStage<Outcome<Drill>> beginDrill(
             ServerName server, boolean mayBeOff) {
-        var seen = SeenCluster.by(this);
+        var seen = ClusterObserver.by(this);
         var node =
                 seen.nodes().stream()
                         .filter(one -> one.name().equals(server))
@@ -563,7 +566,7 @@ public final class FakeAdmin implements Admin {
         if (isSeen) {
             alphaState = "up";
         }
-        var seen = SeenCluster.by(this);
+        var seen = ClusterObserver.by(this);
         drill = drill.map(known -> known.look(seen, isSeen, false));
         return drill;
     }
@@ -896,11 +899,11 @@ public final class FakeAdmin implements Admin {
     }
 
     /** A journal in a list. */
-    static final class FakeFeed implements JournalFeed {
+    public static final class FakeFeed implements JournalFeed {
         private final List<Entry> entries = new ArrayList<>();
-        final List<Runnable> listeners = new CopyOnWriteArrayList<>();
+        public final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
-        void append(String persistenceId, Object event) {
+        public void append(String persistenceId, Object event) {
             synchronized (this) {
                 entries.add(
                         new Entry(entries.size() + 1, persistenceId, entries.size() + 1, event));

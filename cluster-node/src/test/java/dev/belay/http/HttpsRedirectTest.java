@@ -3,6 +3,7 @@ package dev.belay.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.belay.tls.SelfSignedCertificate;
 import dev.belay.tls.Trust;
 import java.io.IOException;
 import java.net.URI;
@@ -30,7 +31,7 @@ class HttpsRedirectTest {
 
     @Test
     void aBrowserIsRedirectedToHttpsAndAProgramIsNot(@TempDir Path folder) throws Exception {
-        var certificate = OwnCertificate.in(folder, "alpha", "127.0.0.1", Instant.now());
+        var certificate = SelfSignedCertificate.in(folder, "alpha", "127.0.0.1", Instant.now());
         var server =
                 HttpServer.start(
                                 KIT.system(),

@@ -6,16 +6,32 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import dev.belay.admin.Admin.Readiness;
 import dev.belay.decision.CopyStage;
-import dev.belay.decision.cluster.BackupPlan;
-import dev.belay.decision.cluster.DrillPlan;
-import dev.belay.decision.overview.Concern;
-import dev.belay.decision.overview.Condition;
-import dev.belay.decision.overview.Drill;
-import dev.belay.decision.overview.Fate;
-import dev.belay.decision.overview.Forecast;
-import dev.belay.decision.overview.Status;
+import dev.belay.decision.backup.BackupPlan;
+import dev.belay.decision.drill.Drill;
+import dev.belay.decision.drill.plan.DrillPlan;
+import dev.belay.decision.status.Concern;
+import dev.belay.decision.status.Condition;
+import dev.belay.decision.status.Fate;
+import dev.belay.decision.status.Forecast;
+import dev.belay.decision.status.Status;
 import dev.belay.decision.vm.words.Departure;
 import dev.belay.decision.vm.words.Explanation.Protection;
+import dev.belay.feature.access.AccessResource;
+import dev.belay.feature.access.SessionResource;
+import dev.belay.feature.backup.BackupPlanResource;
+import dev.belay.feature.drill.DrillPlanResource;
+import dev.belay.feature.drill.DrillView;
+import dev.belay.feature.image.ImageResource;
+import dev.belay.feature.membership.MembershipResource;
+import dev.belay.feature.server.DisarmView;
+import dev.belay.feature.server.MaintenanceView;
+import dev.belay.feature.server.NodeView;
+import dev.belay.feature.status.EventView;
+import dev.belay.feature.status.OverviewView;
+import dev.belay.feature.vm.DiskFileView;
+import dev.belay.feature.vm.DiskResource;
+import dev.belay.feature.vm.FailoverView;
+import dev.belay.feature.vm.VmView;
 import dev.belay.model.CloudInit;
 import dev.belay.model.CloudNetwork;
 import dev.belay.model.Desired;
@@ -27,6 +43,7 @@ import dev.belay.model.Placement;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.replica.LockstepFigures;
+import dev.belay.spec.SpecFields;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
 import java.nio.file.Files;
@@ -142,8 +159,8 @@ class OpenApiTest {
                 Arguments.of("Node", NodeView.class),
                 Arguments.of("Maintenance", MaintenanceView.class),
                 Arguments.of("Departure", Departure.class),
-                Arguments.of("Ticket", RosterResource.Ticket.class),
-                Arguments.of("Removal", RosterResource.Removal.class),
+                Arguments.of("Ticket", MembershipResource.Ticket.class),
+                Arguments.of("Removal", MembershipResource.Removal.class),
                 Arguments.of("Disarming", DisarmView.class),
                 Arguments.of("Overview", OverviewView.class),
                 Arguments.of("NodeLine", OverviewView.NodeLine.class),

@@ -6,10 +6,10 @@ import dev.belay.http.TestNode.Answer;
 import java.util.List;
 
 /** What every error must have, whatever it is about. */
-final class ProblemAssert {
+public final class ProblemAssert {
     private ProblemAssert() {}
 
-    static void assertProblem(Answer answer, int status, String code, String... detail) {
+    public static void assertProblem(Answer answer, int status, String code, String... detail) {
         assertThat(answer.body().path("type").asText())
                 .as("%s", answer.body())
                 .isEqualTo("urn:belay:problem:" + code);

@@ -5,6 +5,8 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Allowance;
 import dev.belay.decision.access.Role;
+import dev.belay.feature.access.Secrets;
+import dev.belay.tls.SelfSignedCertificate;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
@@ -29,7 +31,7 @@ public final class TestNode implements AutoCloseable {
                     Limits.DEFAULT.rate());
 
     public final FakeAdmin admin = new FakeAdmin();
-    final HttpClient client = HttpClient.newHttpClient();
+    public final HttpClient client = HttpClient.newHttpClient();
     private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "http-test");
     private final HttpServer server;
 
@@ -50,7 +52,7 @@ public final class TestNode implements AutoCloseable {
     }
 
     /** One that people on other machines reach, with a certificate of its own. */
-    public TestNode(OwnCertificate certificate) {
+    public TestNode(SelfSignedCertificate certificate) {
         this(
                 new Endpoint("127.0.0.1", 0, new Gate(Optional.empty()), Optional.empty())
                         .with(new Endpoint.Outer("127.0.0.1", certificate))
@@ -65,35 +67,33 @@ public final class TestNode implements AutoCloseable {
 
     /** Lets somebody in, and tells the word with which they choose a password. */
     public String invite(String name) {
-        var word = SecretWords.invitation();
+        var word = Secrets.invitation();
         var wish =
                 new AccessInput.AddUser(
-                        name,
-                        new Allowance(Role.VIEWER, List.of()),
-                        SecretWords.ofInvitation(word));
+                        name, new Allowance(Role.VIEWER, List.of()), Secrets.ofInvitation(word));
         admin.request(wish, Caller.ROOT.asks(wish));
         return word;
     }
 
-    record Answer(int status, String type, JsonNode body, HttpResponse<String> raw) {}
+    public record Answer(int status, String type, JsonNode body, HttpResponse<String> raw) {}
 
     public URI uri() {
         return server.uri();
     }
 
-    int port() {
+    public int port() {
         return server.address().getPort();
     }
 
-    Answer get(String path) {
+    public Answer get(String path) {
         return send("GET", path, "", "");
     }
 
-    Answer post(String path) {
+    public Answer post(String path) {
         return send("POST", path, "", "");
     }
 
-    Answer send(String method, String path, String type, String body) {
+    public Answer send(String method, String path, String type, String body) {
         var request =
                 HttpRequest.newBuilder(uri().resolve(path))
                         .method(method, HttpRequest.BodyPublishers.ofString(body))
@@ -126,7 +126,7 @@ public final class TestNode implements AutoCloseable {
                 .formatted(name);
     }
 
-    Answer create(String name) {
+    public Answer create(String name) {
         return send("POST", "/api/v1/vms", "application/json", spec(name));
     }
 

@@ -3,7 +3,7 @@ package dev.belay.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.qemu.host.Tool;
+import dev.belay.os.Tool;
 import dev.belay.tunnel.SystemTools;
 import dev.belay.tunnel.WireGuard;
 import java.time.Duration;

@@ -3,6 +3,7 @@ package dev.belay.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
+import dev.belay.config.NodeSettings;
 import dev.belay.persistence.kryo.DecisionTypes;
 import dev.belay.persistence.kryo.KryoSerializer;
 import dev.belay.persistence.kryo.KryoTypes;

@@ -3,7 +3,7 @@ package dev.belay.qemu;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import dev.belay.qemu.host.Tool;
+import dev.belay.os.Tool;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

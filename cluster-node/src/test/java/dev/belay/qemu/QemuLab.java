@@ -1,6 +1,5 @@
 package dev.belay.qemu;
 
-import dev.belay.clock.BootClock;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
@@ -10,9 +9,10 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.os.BootClock;
+import dev.belay.os.Tool;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.host.Tool;
 import dev.belay.qemu.host.Waiting;
 import dev.belay.qemu.replica.ReplicaFiles;
 import dev.belay.replica.ReplicaEvent;

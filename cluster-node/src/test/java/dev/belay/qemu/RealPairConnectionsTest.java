@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.model.KernelBoot;
 import dev.belay.model.VmSpec;
-import dev.belay.qemu.host.Tool;
+import dev.belay.os.Tool;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.replica.ReplicaEvent;
 import java.io.IOException;

@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.model.Level;
 import dev.belay.model.RunRight;
-import dev.belay.qemu.host.Tool;
+import dev.belay.os.Tool;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.replica.ReplicaEvent;
 import java.io.IOException;

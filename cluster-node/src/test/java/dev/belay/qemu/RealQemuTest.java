@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.clock.BootClock;
 import dev.belay.decision.Past;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
+import dev.belay.os.BootClock;
+import dev.belay.os.Tool;
 import dev.belay.qemu.disk.DiskFiles;
-import dev.belay.qemu.host.Tool;
 import dev.belay.qemu.host.Waiting;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.network.Taps;

@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.model.NicSpec;
 import dev.belay.model.VmSpec;
-import dev.belay.qemu.host.Tool;
+import dev.belay.os.Tool;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.StopMode;
 import java.io.IOException;

@@ -3,7 +3,6 @@ package dev.belay.qemu;
 import static dev.belay.qemu.QemuLab.get;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.clock.BootClock;
 import dev.belay.cluster.OtherQemus;
 import dev.belay.decision.Past;
 import dev.belay.model.DiskKind;
@@ -16,6 +15,7 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.os.BootClock;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.PairRole;
 import java.io.IOException;

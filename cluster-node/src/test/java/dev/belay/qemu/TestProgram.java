@@ -2,7 +2,7 @@ package dev.belay.qemu;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.qemu.host.Tool;
+import dev.belay.os.Tool;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

@@ -2,8 +2,8 @@ package dev.belay.tunnel;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.cluster.Encryption;
-import dev.belay.decision.cluster.Encryption.NodeKey;
+import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.encryption.Encryption.NodeKey;
 import dev.belay.model.ServerName;
 import java.io.IOException;
 import java.net.InetAddress;

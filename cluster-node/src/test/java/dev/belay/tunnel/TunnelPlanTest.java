@@ -3,8 +3,8 @@ package dev.belay.tunnel;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.decision.cluster.Encryption;
-import dev.belay.decision.cluster.Encryption.NodeKey;
+import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.encryption.Encryption.NodeKey;
 import dev.belay.model.ServerName;
 import java.io.IOException;
 import java.nio.file.Files;

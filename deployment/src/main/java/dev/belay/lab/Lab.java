@@ -2,7 +2,7 @@ package dev.belay.lab;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.clock.BootClock;
+import dev.belay.os.BootClock;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,9 +1,9 @@
 package dev.belay.bench.scale;
 
 import com.sun.management.ThreadMXBean;
+import dev.belay.config.NodeSettings;
 import dev.belay.model.VmName;
 import dev.belay.node.Machine;
-import dev.belay.node.NodeSettings;
 import dev.belay.node.RunningNode;
 import dev.belay.replica.Hypervisor;
 import java.io.BufferedReader;

@@ -9,7 +9,7 @@ import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Logins;
 import dev.belay.cli.common.Table;
 import dev.belay.cli.common.Target;
-import dev.belay.http.Fingerprint;
+import dev.belay.tls.Fingerprint;
 import dev.belay.tls.Trust;
 import java.io.BufferedReader;
 import java.io.Console;

@@ -3,7 +3,7 @@ package dev.belay.cli.common;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
-import dev.belay.http.Fingerprint;
+import dev.belay.tls.Fingerprint;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;

@@ -2,11 +2,11 @@ package dev.belay.qemu.backup;
 
 import dev.belay.backup.BackupSeries;
 import dev.belay.backup.BackupWriter;
+import dev.belay.decision.backup.BackupJob;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StepNews;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.replica.BackupJob;
 import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;

@@ -1,10 +1,10 @@
 package dev.belay.qemu.backup;
 
+import dev.belay.decision.backup.BackupJob;
 import dev.belay.model.BackupContext;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.qemu.host.Mounts;
-import dev.belay.replica.BackupJob;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -1,8 +1,8 @@
 package dev.belay.qemu.disk;
 
 import dev.belay.model.Firmware;
+import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.host.Tool;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

@@ -1,6 +1,6 @@
 package dev.belay.qemu.disk;
 
-import dev.belay.qemu.host.Tool;
+import dev.belay.os.Tool;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.charset.StandardCharsets;

@@ -1,8 +1,8 @@
 package dev.belay.qemu.disk;
 
 import dev.belay.model.DiskSpec;
+import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.host.Tool;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.ByteBuffer;

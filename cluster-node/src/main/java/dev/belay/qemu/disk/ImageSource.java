@@ -2,9 +2,9 @@ package dev.belay.qemu.disk;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
-import dev.belay.qemu.host.Tool;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.channels.FileChannel;

@@ -2,9 +2,9 @@ package dev.belay.qemu.disk;
 
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
+import dev.belay.os.DurableFile;
 import dev.belay.qemu.host.Boot;
 import dev.belay.qemu.host.StoredJson;
-import dev.belay.replica.DurableFile;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;

@@ -1,7 +1,7 @@
 package dev.belay.qemu.disk;
 
 import com.sun.nio.file.ExtendedOpenOption;
-import dev.belay.kernel.SparseFile;
+import dev.belay.os.SparseFile;
 import dev.belay.qemu.host.Waiting;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -1,6 +1,6 @@
 package dev.belay.qemu.disk;
 
-import dev.belay.replica.DurableFile;
+import dev.belay.os.DurableFile;
 import dev.belay.replica.HypervisorException;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package dev.belay.qemu.network;
 
-import dev.belay.kernel.KernelSocket;
+import dev.belay.os.KernelSocket;
 import java.io.IOException;
 import java.net.Inet4Address;
 import java.nio.ByteBuffer;

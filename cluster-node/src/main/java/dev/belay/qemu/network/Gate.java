@@ -1,8 +1,8 @@
 package dev.belay.qemu.network;
 
-import dev.belay.clock.BootClock;
+import dev.belay.os.BootClock;
+import dev.belay.os.Tool;
 import dev.belay.qemu.host.KernelDelay;
-import dev.belay.qemu.host.Tool;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package dev.belay.qemu.network;
 
-import dev.belay.qemu.host.Tool;
+import dev.belay.os.Tool;
 import dev.belay.replica.HypervisorException;
 import dev.belay.server.Isolation;
 import java.net.Inet4Address;

@@ -1,6 +1,6 @@
 package dev.belay.qemu.network;
 
-import dev.belay.qemu.host.Tool;
+import dev.belay.os.Tool;
 import dev.belay.qemu.host.Waiting;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;

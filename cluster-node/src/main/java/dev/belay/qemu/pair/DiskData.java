@@ -1,6 +1,6 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.kernel.SparseFile;
+import dev.belay.os.SparseFile;
 import dev.belay.qemu.disk.LegSums;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,6 +1,6 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.kernel.KernelSocket;
+import dev.belay.os.KernelSocket;
 import dev.belay.qemu.network.Taps;
 import java.io.IOException;
 import java.nio.ByteBuffer;

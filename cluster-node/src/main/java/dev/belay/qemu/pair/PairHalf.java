@@ -1,8 +1,8 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.clock.BootClock;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
+import dev.belay.os.BootClock;
 import dev.belay.qemu.disk.LegFiles;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.Waiting;

@@ -2,9 +2,9 @@ package dev.belay.qemu.pair;
 
 import dev.belay.model.PairAddress;
 import dev.belay.model.RunRight;
+import dev.belay.os.DurableFile;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.replica.ReplicaFiles;
-import dev.belay.replica.DurableFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.Optional;

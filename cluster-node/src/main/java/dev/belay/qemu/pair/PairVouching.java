@@ -1,7 +1,7 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.clock.BootClock;
 import dev.belay.model.RunRight;
+import dev.belay.os.BootClock;
 import dev.belay.qemu.host.Waiting;
 import dev.belay.qemu.network.Gate;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.host.Tool;
 import dev.belay.qemu.qmp.QmpLines;
 import dev.belay.qemu.replica.Manifest.Leashed;
 import dev.belay.qemu.replica.ReplicaFiles.Role;

@@ -1,6 +1,6 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.clock.BootClock;
+import dev.belay.os.BootClock;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.replica.ReplicaFiles.Role;
 import java.util.List;

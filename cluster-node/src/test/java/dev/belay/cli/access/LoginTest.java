@@ -3,8 +3,8 @@ package dev.belay.cli.access;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.cli.CliCommands;
-import dev.belay.http.OwnCertificate;
 import dev.belay.http.TestNode;
+import dev.belay.tls.SelfSignedCertificate;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -150,7 +150,7 @@ class LoginTest {
 
     @Test
     void aNodeShowsACertificateOfItsOwn() throws IOException {
-        var certificate = OwnCertificate.in(home, "alpha", "10.0.0.11", Instant.now());
+        var certificate = SelfSignedCertificate.in(home, "alpha", "10.0.0.11", Instant.now());
         try (var secure = new TestNode(certificate)) {
             var address = secure.uri().toString();
             var word = secure.invite("ada");

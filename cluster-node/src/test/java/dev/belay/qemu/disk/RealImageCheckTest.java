@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
+import dev.belay.os.Tool;
 import dev.belay.qemu.QemuLab;
 import dev.belay.qemu.disk.ImageCheck.Format;
 import dev.belay.qemu.disk.ImageCheck.Unfit;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.host.Tool;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;

@@ -3,8 +3,8 @@ package dev.belay.qemu.network;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.clock.BootClock;
-import dev.belay.qemu.host.Tool;
+import dev.belay.os.BootClock;
+import dev.belay.os.Tool;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;

@@ -2,7 +2,7 @@ package dev.belay.qemu.network;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.qemu.host.Tool;
+import dev.belay.os.Tool;
 import java.net.InetAddress;
 import java.time.Duration;
 import java.util.List;

@@ -2,9 +2,9 @@ package dev.belay.qemu.uplink;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.kernel.KernelSocket;
 import dev.belay.model.ServerName;
-import dev.belay.qemu.host.Tool;
+import dev.belay.os.KernelSocket;
+import dev.belay.os.Tool;
 import dev.belay.qemu.network.TapNames;
 import java.net.NetworkInterface;
 import java.nio.ByteBuffer;

@@ -17,26 +17,26 @@ import dev.belay.decision.access.Allowance;
 import dev.belay.decision.access.Asked;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.Secret;
-import dev.belay.decision.cluster.BackupPlan;
-import dev.belay.decision.cluster.BackupPlanEvent;
-import dev.belay.decision.cluster.BackupPlanInput;
-import dev.belay.decision.cluster.BackupPlans;
+import dev.belay.decision.backup.BackupPlan;
+import dev.belay.decision.backup.BackupPlanEvent;
+import dev.belay.decision.backup.BackupPlanInput;
+import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.Disarming;
-import dev.belay.decision.cluster.DrillPlan;
-import dev.belay.decision.cluster.DrillPlanEvent;
-import dev.belay.decision.cluster.DrillPlanInput;
-import dev.belay.decision.cluster.Encryption;
-import dev.belay.decision.cluster.EncryptionEvent;
-import dev.belay.decision.cluster.EncryptionInput;
-import dev.belay.decision.cluster.ImageEvent;
-import dev.belay.decision.cluster.ImageInput;
-import dev.belay.decision.cluster.Images;
-import dev.belay.decision.cluster.Roster;
-import dev.belay.decision.cluster.RosterEvent;
-import dev.belay.decision.cluster.RosterInput;
+import dev.belay.decision.drill.plan.DrillPlan;
+import dev.belay.decision.drill.plan.DrillPlanEvent;
+import dev.belay.decision.drill.plan.DrillPlanInput;
+import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.encryption.EncryptionEvent;
+import dev.belay.decision.encryption.EncryptionInput;
+import dev.belay.decision.image.ImageEvent;
+import dev.belay.decision.image.ImageInput;
+import dev.belay.decision.image.Images;
+import dev.belay.decision.membership.MemberList;
+import dev.belay.decision.membership.MembershipEvent;
+import dev.belay.decision.membership.MembershipInput;
 import dev.belay.decision.server.Losses;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerState;
@@ -129,34 +129,34 @@ public final class DecisionTypes implements KryoTypes {
         registry.persisted(302, "cluster.LeaseTermsSet/1", ClusterEvent.LeaseTermsSet.class);
         registry.persisted(310, "cluster.state.Armed/2", ClusterState.Armed.class);
         registry.persisted(311, "cluster.state.Disarmed/2", ClusterState.Disarmed.class);
-        registry.part(303, Roster.Seat.class);
-        registry.part(304, Roster.Invitation.class);
-        registry.persisted(305, "cluster.ClusterFounded/1", RosterEvent.ClusterFounded.class);
-        registry.persisted(306, "cluster.TokenMade/1", RosterEvent.TokenMade.class);
-        registry.persisted(307, "cluster.NodeAdded/1", RosterEvent.NodeAdded.class);
-        registry.persisted(308, "cluster.NodeRemoved/1", RosterEvent.NodeRemoved.class);
-        registry.persisted(309, "cluster.VotersChosen/1", RosterEvent.VotersChosen.class);
-        registry.persisted(312, "cluster.state.Roster/1", Roster.class);
-        registry.part(413, RosterInput.Establish.class);
-        registry.part(414, RosterInput.Invite.class);
-        registry.part(415, RosterInput.Enter.class);
-        registry.part(416, RosterInput.Remove.class);
-        registry.part(417, RosterInput.Choose.class);
+        registry.part(303, MemberList.Member.class);
+        registry.part(304, MemberList.Invitation.class);
+        registry.persisted(305, "cluster.ClusterFounded/1", MembershipEvent.ClusterFounded.class);
+        registry.persisted(306, "cluster.TokenMade/1", MembershipEvent.TokenMade.class);
+        registry.persisted(307, "cluster.NodeAdded/1", MembershipEvent.NodeAdded.class);
+        registry.persisted(308, "cluster.NodeRemoved/1", MembershipEvent.NodeRemoved.class);
+        registry.persisted(309, "cluster.VotersChosen/1", MembershipEvent.VotersChosen.class);
+        registry.persisted(312, "cluster.state.Roster/1", MemberList.class);
+        registry.part(413, MembershipInput.Establish.class);
+        registry.part(414, MembershipInput.Invite.class);
+        registry.part(415, MembershipInput.Enter.class);
+        registry.part(416, MembershipInput.Remove.class);
+        registry.part(417, MembershipInput.Choose.class);
         registry.since(
                 2,
-                Roster.Seat.class,
-                Roster.Invitation.class,
-                RosterEvent.ClusterFounded.class,
-                RosterEvent.TokenMade.class,
-                RosterEvent.NodeAdded.class,
-                RosterEvent.NodeRemoved.class,
-                RosterEvent.VotersChosen.class,
-                Roster.class,
-                RosterInput.Establish.class,
-                RosterInput.Invite.class,
-                RosterInput.Enter.class,
-                RosterInput.Remove.class,
-                RosterInput.Choose.class);
+                MemberList.Member.class,
+                MemberList.Invitation.class,
+                MembershipEvent.ClusterFounded.class,
+                MembershipEvent.TokenMade.class,
+                MembershipEvent.NodeAdded.class,
+                MembershipEvent.NodeRemoved.class,
+                MembershipEvent.VotersChosen.class,
+                MemberList.class,
+                MembershipInput.Establish.class,
+                MembershipInput.Invite.class,
+                MembershipInput.Enter.class,
+                MembershipInput.Remove.class,
+                MembershipInput.Choose.class);
         registry.part(410, ClusterInput.Disarm.class);
         registry.part(411, ClusterInput.Arm.class);
         encryptionTypes(registry);

@@ -16,20 +16,20 @@ import dev.belay.decision.access.Allowance;
 import dev.belay.decision.access.Asked;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.Secret;
-import dev.belay.decision.cluster.BackupPlan;
-import dev.belay.decision.cluster.BackupPlanEvent;
-import dev.belay.decision.cluster.BackupPlans;
+import dev.belay.decision.backup.BackupPlan;
+import dev.belay.decision.backup.BackupPlanEvent;
+import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.Disarming;
-import dev.belay.decision.cluster.DrillPlan;
-import dev.belay.decision.cluster.DrillPlanEvent;
-import dev.belay.decision.cluster.Encryption;
-import dev.belay.decision.cluster.EncryptionEvent;
-import dev.belay.decision.cluster.ImageEvent;
-import dev.belay.decision.cluster.Images;
-import dev.belay.decision.cluster.Roster;
-import dev.belay.decision.cluster.RosterEvent;
+import dev.belay.decision.drill.plan.DrillPlan;
+import dev.belay.decision.drill.plan.DrillPlanEvent;
+import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.encryption.EncryptionEvent;
+import dev.belay.decision.image.ImageEvent;
+import dev.belay.decision.image.Images;
+import dev.belay.decision.membership.MemberList;
+import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.decision.server.Losses;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerState;
@@ -370,25 +370,26 @@ class StoredTypesTest {
     }
 
     private static Map<String, Object> rosterSamples() {
-        var seat = new Roster.Seat(ALPHA, true, "10.0.0.11", "alpha.2");
+        var seat = new MemberList.Member(ALPHA, true, "10.0.0.11", "alpha.2");
         return Map.of(
                 "cluster.ClusterFounded/1",
-                new RosterEvent.ClusterFounded(AT, seat),
+                new MembershipEvent.ClusterFounded(AT, seat),
                 "cluster.TokenMade/1",
-                new RosterEvent.TokenMade(AT, "ab12", AT.plusSeconds(3600)),
+                new MembershipEvent.TokenMade(AT, "ab12", AT.plusSeconds(3600)),
                 "cluster.NodeAdded/1",
-                new RosterEvent.NodeAdded(AT, ALPHA, "ab12", Optional.of(ALPHA), List.of(seat), 2),
+                new MembershipEvent.NodeAdded(
+                        AT, ALPHA, "ab12", Optional.of(ALPHA), List.of(seat), 2),
                 "cluster.NodeRemoved/1",
-                new RosterEvent.NodeRemoved(AT, ALPHA, List.of(seat), 2),
+                new MembershipEvent.NodeRemoved(AT, ALPHA, List.of(seat), 2),
                 "cluster.VotersChosen/1",
-                new RosterEvent.VotersChosen(AT, 5, List.of(seat), 2),
+                new MembershipEvent.VotersChosen(AT, 5, List.of(seat), 2),
                 "cluster.state.Roster/1",
-                new Roster(
+                new MemberList(
                         7,
                         List.of(seat),
                         2,
                         5,
-                        List.of(new Roster.Invitation("ab12", AT, Optional.of(ALPHA))),
+                        List.of(new MemberList.Invitation("ab12", AT, Optional.of(ALPHA))),
                         List.of(ALPHA)));
     }
 

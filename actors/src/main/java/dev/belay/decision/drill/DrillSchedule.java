@@ -1,0 +1,58 @@
+package dev.belay.decision.drill;
+
+import dev.belay.decision.drill.plan.DrillPlan;
+import dev.belay.decision.status.ObservedCluster;
+import dev.belay.decision.status.ObservedNode;
+import dev.belay.model.ServerName;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.Optional;
+
+/** Decides when which node begins one of the monthly drills. */
+public final class DrillSchedule {
+    private DrillSchedule() {}
+
+    /**
+     * The server that this node shall cut off now; empty: none. While a node is away, sick, empty
+     * for maintenance or about to be updated, or has a wrong clock, or while the cluster is
+     * disarmed, there is no drill.
+     *
+     * @param isUpdating whether nodes have different versions
+     * @param self the node that asks
+     */
+    public static Optional<ServerName> of(
+            DrillPlan plan,
+            ObservedCluster seen,
+            boolean isUpdating,
+            ServerName self,
+            Instant now) {
+        return isUpdating || !isCalm(seen)
+                ? Optional.empty()
+                : plan.turn(
+                                now,
+                                seen.nodes().stream()
+                                        .filter(ObservedNode::isServer)
+                                        .map(ObservedNode::name)
+                                        .toList())
+                        .filter(server -> watcher(seen, server).filter(self::equals).isPresent());
+    }
+
+    private static boolean isCalm(ObservedCluster seen) {
+        return seen.isCurrent()
+                && seen.view().disarming().isEmpty()
+                && seen.nodes().stream()
+                        .allMatch(node ->
+                                node.standing() == ObservedNode.Standing.UP
+                                        && node.cutOffFrom().isEmpty()
+                                        && node.clockAhead().isEmpty()
+                                        && node.sickParts().isEmpty());
+    }
+
+    /** The server itself hears nobody during its drill, so another node has to watch. */
+    private static Optional<ServerName> watcher(ObservedCluster seen, ServerName server) {
+        return seen.nodes().stream()
+                .map(ObservedNode::name)
+                .filter(node -> !node.equals(server))
+                .min(Comparator.comparing(ServerName::value));
+    }
+}

@@ -1,0 +1,5 @@
+/** The stored schedule and results of monthly drills. */
+@NullMarked
+package dev.belay.decision.drill.plan;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,84 @@
+package dev.belay.decision.status;
+
+import dev.belay.decision.backup.BackupPlan;
+import dev.belay.decision.backup.BackupPlan.BackupTry;
+import dev.belay.decision.status.Concern.Kind;
+import dev.belay.decision.status.Concern.Urgency;
+import dev.belay.model.VmName;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Tells of a daily backup that failed or is missed. Each VM has its own concern: people hear of a
+ * concern once, and one that lasts must not hide the next VM's.
+ */
+final class BackupConcern {
+    private BackupConcern() {}
+
+    /**
+     * @param conditions of all VMs that exist
+     */
+    static Concern of(BackupPlan plan, Map<VmName, Condition> conditions) {
+        var vm = plan.vm();
+        var condition = Optional.ofNullable(conditions.get(vm));
+        var end = "remove its backup schedule: belay vm backup %s --every never".formatted(vm);
+        if (condition.isEmpty()) {
+            return missed(plan, "The VM no longer exists.", "Restore it, or %s".formatted(end));
+        }
+        if (!condition.get().isUp() && plan.failed().isEmpty()) {
+            return missed(
+                    plan,
+                    "The VM is not running, and no server can provide its disks.",
+                    "Find the cause with belay vm show %s, or %s".formatted(vm, end));
+        }
+        return plan.failed()
+                .map(tried -> failed(plan, tried))
+                .orElseGet(() ->
+                        missed(
+                                plan,
+                                "The backup was due more than %d hours ago. Backups run one at a time, and not while a VM is syncing."
+                                        .formatted(BackupPlan.MISSED_AFTER.toHours()),
+                                "Check how long the other backups take: belay vm backups"));
+    }
+
+    private static Concern failed(BackupPlan plan, BackupTry tried) {
+        return concern(
+                plan,
+                Optional.of(tried.ended()),
+                "The last backup of %s failed".formatted(plan.vm()),
+                tried.remark() + (tried.remark().endsWith(".") ? "" : "."),
+                "Fix the cause. Belay retries automatically. To see the next attempt: belay vm backups");
+    }
+
+    private static Concern missed(BackupPlan plan, String why, String todo) {
+        return concern(
+                plan,
+                Optional.empty(),
+                "The backup of %s is overdue".formatted(plan.vm()),
+                why,
+                todo);
+    }
+
+    private static Concern concern(
+            BackupPlan plan, Optional<Instant> since, String title, String why, String todo) {
+        var newest =
+                plan.saved()
+                        .map(last ->
+                                "The latest complete backup is from %s."
+                                        .formatted(last.began().truncatedTo(ChronoUnit.SECONDS)))
+                        .orElse("This schedule has not produced a backup yet.");
+        return new Concern(
+                "backup/" + plan.vm(),
+                Kind.BACKUP,
+                Urgency.SOON,
+                since,
+                title,
+                why + " " + newest,
+                todo,
+                List.of(),
+                List.of());
+    }
+}

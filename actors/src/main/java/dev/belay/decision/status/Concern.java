@@ -1,0 +1,85 @@
+package dev.belay.decision.status;
+
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * One thing that is not as it should be: a cause, and not each of its symptoms.
+ *
+ * @param id names it as long as it lasts: {@code server/alpha}, say
+ * @param since when it began, where that is known
+ * @param title what is so, in a few words
+ * @param why what is behind it, and what Belay does about it; sentences
+ * @param todo what somebody should do; empty: nothing
+ * @param down VMs that should run, and do not for certain, because of it
+ * @param unprotected VMs that run, and whose next failure is not covered because of it
+ */
+public record Concern(
+        String id,
+        Kind kind,
+        Urgency urgency,
+        Optional<Instant> since,
+        String title,
+        String why,
+        String todo,
+        List<VmName> down,
+        List<VmName> unprotected) {
+    /** What it is about. */
+    public enum Kind {
+        VOTES,
+        DISARMED,
+        SERVER,
+        WITNESS,
+        COMPONENT,
+        NETWORK,
+        CLOCK,
+        FENCE_AGENT,
+        ACCESS,
+        DRILL,
+        BACKUP,
+        VM,
+        ALERTS
+    }
+
+    /** The more urgent ones come first. */
+    public enum Urgency {
+        /** VMs are down, and stay so until somebody does something. */
+        NOW,
+        /** Somebody has to do something before the next failure. */
+        SOON,
+        /** Nobody has to do anything: it mends itself, or somebody wants it so. */
+        NONE
+    }
+
+    public Concern {
+        down = List.copyOf(down);
+        unprotected = List.copyOf(unprotected);
+    }
+
+    /** Returns a problem that needs attention but affects no VM. */
+    public static Concern notice(String id, Kind kind, String title, String why, String todo) {
+        return new Concern(
+                id, kind, Urgency.SOON, Optional.empty(), title, why, todo, List.of(), List.of());
+    }
+
+    public boolean needsSomebody() {
+        return urgency != Urgency.NONE;
+    }
+
+    /** Covers the seconds before anybody misses the server. */
+    public static Concern drillInProgress(ServerName server) {
+        return new Concern(
+                "drilling/" + server,
+                Kind.DRILL,
+                Urgency.NONE,
+                Optional.empty(),
+                "A drill is in progress on %s".formatted(server),
+                "The server is isolated for one minute and then rejoins automatically.",
+                "",
+                List.of(),
+                List.of());
+    }
+}

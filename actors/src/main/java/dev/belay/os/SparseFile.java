@@ -1,0 +1,71 @@
+package dev.belay.os;
+
+import java.io.IOException;
+import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.Linker;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.lang.invoke.MethodHandle;
+import java.nio.file.Path;
+import java.util.BitSet;
+
+/** Tells where a file with holes holds anything, as Java does not. */
+public final class SparseFile {
+    private static final int O_RDONLY_CLOEXEC = 0x80000;
+    private static final int SEEK_DATA = 3;
+
+    private static final MethodHandle OPEN =
+            KernelCall.of(
+                    "open",
+                    FunctionDescriptor.of(
+                            ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.JAVA_INT),
+                    Linker.Option.firstVariadicArg(2));
+    private static final MethodHandle LSEEK =
+            KernelCall.of(
+                    "lseek",
+                    FunctionDescriptor.of(
+                            ValueLayout.JAVA_LONG,
+                            ValueLayout.JAVA_INT,
+                            ValueLayout.JAVA_LONG,
+                            ValueLayout.JAVA_INT));
+
+    private SparseFile() {}
+
+    /** The numbers of the chunks that are not all hole. */
+    public static BitSet data(Path file, long chunk) throws IOException {
+        return KernelCall.run((arena, state) -> {
+            int opened =
+                    (int)
+                            OPEN.invokeExact(
+                                    state, arena.allocateFrom(file.toString()), O_RDONLY_CLOEXEC);
+            if (opened < 0) {
+                throw failed("opened", file, state);
+            }
+            try {
+                return chunks(file, opened, chunk, state);
+            } finally {
+                int _ = KernelCall.close(state, opened);
+            }
+        });
+    }
+
+    private static BitSet chunks(Path file, int opened, long chunk, MemorySegment state)
+            throws Throwable {
+        var found = new BitSet();
+        for (long at = 0; ; ) {
+            long data = (long) LSEEK.invokeExact(state, opened, at, SEEK_DATA);
+            if (data < 0 && KernelCall.error(state) == KernelCall.ENXIO) {
+                return found; // No data from there on.
+            }
+            if (data < 0) {
+                throw failed("searched for holes", file, state);
+            }
+            found.set(Math.toIntExact(data / chunk));
+            at = (data / chunk + 1) * chunk;
+        }
+    }
+
+    private static IOException failed(String what, Path file, MemorySegment state) {
+        return new IOException(file + " cannot be " + what + ": error " + KernelCall.error(state));
+    }
+}

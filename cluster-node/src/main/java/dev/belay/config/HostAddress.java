@@ -1,0 +1,128 @@
+package dev.belay.config;
+
+import java.net.Inet6Address;
+import java.net.InetAddress;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/** Addresses of machines as people write them: an IP address or a name, and nothing around it. */
+public final class HostAddress {
+    private static final Pattern IPV4 =
+            Pattern.compile("((25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])(\\.(?!$)|$)){4}");
+
+    private static final Pattern DIGITS = Pattern.compile("[0-9.]+");
+    private static final Pattern NAME =
+            Pattern.compile("([A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?(\\.(?!$)|\\.?$))+");
+
+    private static final Pattern WITH_PORT =
+            Pattern.compile("([^:\\[\\]]+|\\[[^\\[\\]]+\\]):([0-9]+)");
+    private static final Pattern WITH_PREFIX = Pattern.compile("([0-9a-fA-F.:]+)/[0-9.]+");
+
+    private HostAddress() {}
+
+    static boolean isIpv4(String text) {
+        return IPV4.matcher(text).matches();
+    }
+
+    static boolean isIp(String address) {
+        return literal(address).isPresent();
+    }
+
+    /** The form in which a port may follow: an IPv6 address needs brackets for that. */
+    public static String beforePort(String address) {
+        return address.contains(":") && !address.startsWith("[") ? "[" + address + "]" : address;
+    }
+
+    /** The form in which the address stands alone. */
+    public static String alone(String address) {
+        return address.startsWith("[") ? address.substring(1, address.length() - 1) : address;
+    }
+
+    /** The form in which mail servers want to hear who speaks to them. */
+    public static String inGreetings(String address) {
+        return literal(alone(address))
+                .map(ip ->
+                        (ip instanceof Inet6Address ? "[IPv6:%s]" : "[%s]")
+                                .formatted(alone(address)))
+                .orElse(address);
+    }
+
+    /** Whether an IP address is one by which each machine means itself; a name is not looked up. */
+    static boolean isLoopback(String address) {
+        return literal(address).filter(InetAddress::isLoopbackAddress).isPresent();
+    }
+
+    /** What is wrong with the address of a machine that joins, which others must reach. */
+    public static Optional<String> faultOfJoining(String text) {
+        return faultOfNode(text)
+                .or(() ->
+                        isLoopback(text)
+                                ? Optional.of(
+                                        "%s is a loopback address, which other nodes cannot reach"
+                                                .formatted(text))
+                                : Optional.empty());
+    }
+
+    /** What is wrong with the address of a node on the cluster's network. */
+    static Optional<String> faultOfNode(String text) {
+        return fault(text, "set the port for all nodes in belay.cluster.port")
+                .or(() ->
+                        literal(text)
+                                .filter(address ->
+                                        address.isAnyLocalAddress()
+                                                || address.isMulticastAddress()
+                                                // These need the name of a card, which differs.
+                                                || (address instanceof Inet6Address
+                                                        && address.isLinkLocalAddress()))
+                                .map(_ ->
+                                        "other nodes cannot connect to %s; use the node's own address on the cluster network"
+                                                .formatted(text)));
+    }
+
+    /** What is wrong with the address on which the admin endpoint answers. */
+    static Optional<String> faultOfEndpoint(String text) {
+        return text.equals("*")
+                ? Optional.of("use 0.0.0.0 to listen on all addresses")
+                : fault(text, "set the port in belay.http.port");
+    }
+
+    /** What is wrong with the name of a mail server; there may be none. */
+    static Optional<String> faultOfMailServer(String text) {
+        return text.isEmpty()
+                ? Optional.empty()
+                : fault(text, "set the port in belay.alerts.mail.port");
+    }
+
+    private static Optional<String> fault(String text, String port) {
+        var withPort = WITH_PORT.matcher(text);
+        if (withPort.matches()) {
+            return Optional.of("use %s without a port; %s".formatted(withPort.group(1), port));
+        }
+        var withPrefix = WITH_PREFIX.matcher(text);
+        if (withPrefix.matches()) {
+            return Optional.of(
+                    "use %s without a prefix length or netmask".formatted(withPrefix.group(1)));
+        }
+        boolean isRight =
+                text.contains(":")
+                        ? literal(text).isPresent()
+                        : isIpv4(text)
+                                || (!DIGITS.matcher(text).matches()
+                                        && NAME.matcher(text).matches());
+        return isRight
+                ? Optional.empty()
+                : Optional.of(
+                        "must be a host name or an IP address such as 10.0.0.11, not "
+                                + ConfigErrors.shown(text));
+    }
+
+    private static Optional<InetAddress> literal(String text) {
+        try {
+            return isIpv4(text) || text.contains(":")
+                    ? Optional.of(InetAddress.ofLiteral(alone(text)))
+                    : Optional.empty();
+        } catch (IllegalArgumentException _) {
+            return Optional.empty();
+        }
+    }
+}

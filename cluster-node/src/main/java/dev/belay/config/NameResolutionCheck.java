@@ -1,0 +1,70 @@
+package dev.belay.config;
+
+import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.NodeDirectory.Node;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+
+/**
+ * Whether others reach this node under the name that it has for an address. Debian's installer
+ * writes 127.0.1.1 beside a machine's own name in /etc/hosts, so it means itself by it.
+ */
+final class NameResolutionCheck {
+    /** Names in /etc/hosts are found at once. For all others a lease does not wait. */
+    private static final Duration PATIENCE = Duration.ofMillis(200);
+
+    private final Function<String, Optional<InetAddress>> lookup;
+
+    /**
+     * @param lookup what this machine takes a name for; empty: it does not know, or not in time
+     */
+    NameResolutionCheck(Function<String, Optional<InetAddress>> lookup) {
+        this.lookup = lookup;
+    }
+
+    static Optional<InetAddress> quickly(String name) {
+        return CompletableFuture.supplyAsync(() -> find(name), Thread::startVirtualThread)
+                .completeOnTimeout(Optional.empty(), PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
+                .join();
+    }
+
+    private static Optional<InetAddress> find(String name) {
+        try {
+            return Optional.of(InetAddress.getByName(name));
+        } catch (UnknownHostException _) {
+            return Optional.empty();
+        }
+    }
+
+    Optional<String> fault(NodeDirectory nodes) {
+        var self = nodes.selfNode();
+        if (nodes.nodes().size() == 1 || isIp(self) || !isInner(self)) {
+            return Optional.empty();
+        }
+        boolean isTrial = nodes.nodes().stream().allMatch(this::isInner);
+        return isTrial
+                ? Optional.empty()
+                : Optional.of(
+                        "%s resolves to %s on this machine, which other nodes cannot reach. Use the node's address on the cluster network, or fix /etc/hosts"
+                                .formatted(
+                                        self.address(),
+                                        lookup.apply(self.address())
+                                                .map(InetAddress::getHostAddress)
+                                                .orElse("a loopback address")));
+    }
+
+    private static boolean isIp(Node node) {
+        return HostAddress.isIp(node.address());
+    }
+
+    private boolean isInner(Node node) {
+        return isIp(node)
+                ? HostAddress.isLoopback(node.address())
+                : lookup.apply(node.address()).filter(InetAddress::isLoopbackAddress).isPresent();
+    }
+}

@@ -1,0 +1,276 @@
+package dev.belay.config;
+
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigValueFactory;
+import dev.belay.cluster.Build;
+import dev.belay.cluster.Lifeline;
+import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.NodeDirectory.Node;
+import dev.belay.decision.replica.CheckpointPace;
+import dev.belay.decision.server.Presence;
+import dev.belay.http.Endpoint;
+import dev.belay.model.LeaseTerms;
+import dev.belay.node.RunningNode;
+import dev.belay.qemu.host.PairSettings;
+import dev.belay.qemu.host.QemuSettings;
+import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+
+/** A node's configuration in the words of those who use it. It was checked when it was read. */
+public final class NodeSettings {
+    private static final int MIB = 1024 * 1024;
+
+    private final ConfigFile file;
+    private final Config config;
+
+    private NodeSettings(ConfigFile file) {
+        this.file = file;
+        this.config = file.config();
+    }
+
+    /**
+     * @throws BadConfiguration no node starts with it
+     */
+    public static NodeSettings load(Path file) {
+        return new NodeSettings(ConfigFile.read(file));
+    }
+
+    /** The defaults, of a server that is alone: for who looks at a machine without a file. */
+    public static NodeSettings unconfigured() {
+        return new NodeSettings(ConfigFile.unconfigured());
+    }
+
+    public NodeDirectory directory() {
+        return file.nodes();
+    }
+
+    /** What this node knew of the journal's list of nodes; empty: the configuration has it. */
+    public Optional<SavedMembers> roster() {
+        return file.roster();
+    }
+
+    public Node self() {
+        return directory().selfNode();
+    }
+
+    public Path dataDir() {
+        return Path.of(config.getString("belay.node.data-dir"));
+    }
+
+    /** Where the VMs' own disks are: on another disk than the journal, if an operator says so. */
+    public Path disksDir() {
+        var configured = text("node.disks-dir");
+        return configured.isEmpty()
+                ? dataDir().toAbsolutePath().normalize()
+                : Path.of(configured).normalize();
+    }
+
+    public Path runDir() {
+        return Path.of(config.getString("belay.node.run-dir"));
+    }
+
+    public String bootId() {
+        var configured = config.getString("belay.node.boot-id");
+        try {
+            return configured.isEmpty()
+                    ? Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip()
+                    : configured;
+        } catch (IOException e) {
+            throw new RunningNode.CannotStart(
+                    "Cannot read the boot ID from /proc/sys/kernel/random/boot_id. Set belay.node.boot-id",
+                    e);
+        }
+    }
+
+    public int memoryMiB() {
+        int configured = config.getInt("belay.server.memory-mib");
+        if (configured > 0) {
+            return configured;
+        }
+        var machine =
+                (com.sun.management.OperatingSystemMXBean)
+                        ManagementFactory.getOperatingSystemMXBean();
+        return (int) Math.max(0, machine.getTotalMemorySize() / MIB - 1024);
+    }
+
+    /**
+     * One for each two processors: a start takes one for its programs, and a guest that boots
+     * another.
+     */
+    public int startsAtOnce() {
+        int configured = config.getInt("belay.server.starts-at-once");
+        return configured > 0
+                ? configured
+                : Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
+    }
+
+    public Config config() {
+        return config;
+    }
+
+    public Duration duration(String key) {
+        return config.getDuration("belay." + key);
+    }
+
+    public String text(String key) {
+        return config.getString("belay." + key);
+    }
+
+    public int number(String key) {
+        return config.getInt("belay." + key);
+    }
+
+    public Duration leaseDuration() {
+        return duration("lease.duration");
+    }
+
+    public LeaseTerms leaseTerms() {
+        return new LeaseTerms(
+                leaseDuration(), duration("lease.renew-interval"), duration("lease.margin"));
+    }
+
+    /** Empty: silence alone does not call a fence agent. */
+    public Optional<Duration> fenceAfterSilence() {
+        return file.timeOrOff("belay.fencing.after-silence");
+    }
+
+    /** Whether this node's lease terms shall be the cluster's from now on. */
+    public boolean changesTerms() {
+        return config.getBoolean("belay.lease.change-terms");
+    }
+
+    public Lifeline.Ports lifelines() {
+        return new Lifeline.Ports(
+                number("cluster.lifeline-port"), number("cluster.replica-lifeline-port"));
+    }
+
+    public Presence.Limits membership() {
+        return new Presence.Limits(
+                duration("membership.confirm-silent"),
+                duration("membership.confirm-refused"),
+                duration("membership.absent"));
+    }
+
+    /** Servers that vanish within this time of each other have vanished at once. */
+    public Duration freezeWindow() {
+        return duration("calm.freeze-window");
+    }
+
+    /**
+     * When one of two that run a VM in lockstep counts as silent. They live by each other's word
+     * for the length of a lease, and must notice that there is none well before that is over.
+     */
+    public Duration silence() {
+        return duration("lockstep.silence");
+    }
+
+    /** When the storage daemon with a copy of a VM's disks counts as silent. */
+    public Duration mirrorSilence() {
+        return duration("mirror.silence");
+    }
+
+    public CheckpointPace.Bounds checkpointBounds() {
+        return new CheckpointPace.Bounds(
+                duration("lockstep.checkpoint-delay-min"),
+                duration("lockstep.checkpoint-delay-max"));
+    }
+
+    /** The network card that leads to the clients, by bridge; others are found. */
+    public Map<String, String> uplinks() {
+        return Networks.uplinks(config);
+    }
+
+    /** The gateways that are named, by bridge; those of other bridges are found. */
+    public Map<String, String> gateways() {
+        return Networks.gateways(config);
+    }
+
+    public QemuSettings qemu() {
+        return new QemuSettings(
+                QemuSettings.program(text("qemu.system"), "qemu-system-x86_64"),
+                QemuSettings.program(text("qemu.storage-daemon"), "qemu-storage-daemon"),
+                QemuSettings.program(text("qemu.img"), "qemu-img"),
+                QemuSettings.program(text("qemu.leash"), "belay-leash"),
+                text("qemu.accel"),
+                text("qemu.machine"),
+                text("qemu.cpu"),
+                runDir(),
+                disksDir(),
+                self().name().value(),
+                HostAddress.alone(self().address()),
+                lifelines().replicas(),
+                duration("lease.kill-budget"),
+                QemuSettings.DEFAULT_PATIENCE,
+                PairSettings.with(
+                        duration("lockstep.checkpoint-delay"),
+                        checkpointBounds(),
+                        duration("lockstep.latency-budget"),
+                        mirrorSilence(),
+                        proofs()));
+    }
+
+    /** The setting with which no VM starts where there is no KVM; empty: it is emulated there. */
+    public Optional<String> onlyWithKvm() {
+        if (List.of(text("qemu.accel").split(":", -1)).equals(List.of("kvm"))) {
+            return Optional.of("belay.qemu.accel = kvm");
+        }
+        return text("qemu.cpu").split(",", 2)[0].strip().equals("host")
+                ? Optional.of("belay.qemu.cpu = host")
+                : Optional.empty();
+    }
+
+    public FenceAgents fenceAgents() {
+        return file.fenceAgents();
+    }
+
+    /** How alerts go by mail; empty: they do not. */
+    public Optional<MailAccount> mail() {
+        return MailAccount.of(config);
+    }
+
+    public Endpoint endpoint() {
+        return file.endpoint();
+    }
+
+    /** Where it is kept which QEMUs were seen to run VMs in lockstep; empty: all are trusted to. */
+    public Optional<Path> proofs() {
+        if (text("lockstep.preflight").equals("trust")) {
+            return Optional.empty();
+        }
+        var folder = text("lockstep.proofs");
+        return Optional.of(folder.isEmpty() ? dataDir().resolve("proofs") : Path.of(folder));
+    }
+
+    /**
+     * For Pekko: this node's address and roles on top of the defaults. Pekko's own defaults are
+     * read only here: they are many, and a lease does not wait for them.
+     */
+    public Config pekko() {
+        var roles =
+                new java.util.ArrayList<String>(
+                        List.of(self().role().name().toLowerCase(Locale.ROOT)));
+        if (self().voter()) {
+            roles.add("voter");
+        }
+        return ConfigFactory.parseMap(
+                        Map.of(
+                                "pekko.remote.artery.canonical.hostname", self().address(),
+                                "pekko.remote.artery.canonical.port", self().port(),
+                                "pekko.cluster.app-version", Build.own().told(),
+                                "pekko.cluster.roles", roles))
+                .withFallback(
+                        config.withValue(
+                                "pekko.cluster.seed-nodes",
+                                ConfigValueFactory.fromIterable(List.of())))
+                .withFallback(ConfigFactory.defaultReference())
+                .resolve();
+    }
+}

@@ -1,0 +1,87 @@
+package dev.belay.feature.access;
+
+import dev.belay.admin.Admin;
+import dev.belay.config.HostAddress;
+import dev.belay.config.NodeSettings;
+import dev.belay.http.Endpoint;
+import dev.belay.http.HttpServer;
+import dev.belay.http.Limits;
+import dev.belay.os.PeriodicTask;
+import dev.belay.tls.SelfSignedCertificate;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.concurrent.ExecutionException;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Lets people on other machines in, by HTTPS, where the configured endpoint answers this machine
+ * alone. It opens with the cluster's first account: before that nobody could log in.
+ */
+public final class RemoteEndpoint {
+    private static final Logger LOG = LoggerFactory.getLogger(RemoteEndpoint.class);
+
+    private final ActorSystem<?> system;
+    private final Endpoint endpoint;
+    private final Admin admin;
+    private boolean isOpen;
+
+    private RemoteEndpoint(ActorSystem<?> system, Endpoint endpoint, Admin admin) {
+        this.system = system;
+        this.endpoint = endpoint;
+        this.admin = admin;
+    }
+
+    /** The configured endpoint, and where people on other machines log in. */
+    public static Endpoint named(NodeSettings settings) {
+        var endpoint = settings.endpoint();
+        var address = HostAddress.alone(settings.self().address());
+        // A trial's only node has no other address than the one on which it listens already.
+        if (!endpoint.isPlainLoopback()
+                || endpoint.port() == 0
+                || address.equals(endpoint.address())) {
+            return endpoint;
+        }
+        try {
+            return endpoint.with(
+                    new Endpoint.Outer(
+                            address,
+                            SelfSignedCertificate.in(
+                                    settings.dataDir(),
+                                    settings.self().name().value(),
+                                    address,
+                                    Instant.now())));
+        } catch (IOException e) {
+            LOG.warn("remote login is unavailable: {}", e.toString());
+            return endpoint;
+        }
+    }
+
+    /** Opens it when there are accounts, and closes it with the actor system. */
+    public static PeriodicTask keep(ActorSystem<?> system, Endpoint outside, Admin admin) {
+        return new PeriodicTask(
+                "outer-endpoint",
+                "enable remote login",
+                new RemoteEndpoint(system, outside, admin)::look);
+    }
+
+    private void look() throws InterruptedException {
+        if (isOpen || !admin.accounts().areUsed()) {
+            return;
+        }
+        try {
+            var server =
+                    HttpServer.start(system, endpoint, admin, Limits.DEFAULT)
+                            .toCompletableFuture()
+                            .get();
+            isOpen = true;
+            LOG.info(
+                    "remote login available at {}, certificate fingerprint {}",
+                    server.uri(),
+                    endpoint.outer().orElseThrow().certificate().fingerprint());
+        } catch (ExecutionException e) {
+            throw new IllegalStateException(e.getCause());
+        }
+    }
+}

@@ -1,0 +1,51 @@
+package dev.belay.feature.access;
+
+import dev.belay.decision.access.Secret;
+import dev.belay.feature.membership.JoinToken;
+import java.math.BigInteger;
+import java.security.SecureRandom;
+import java.util.Locale;
+import java.util.regex.Pattern;
+
+/** Makes words that nobody guesses, of letters and digits, as people copy them into commands. */
+public final class Secrets {
+    private static final int TOKEN_BITS = 256;
+    private static final int INVITATION_BITS = 128;
+    private static final Pattern FOUR = Pattern.compile("(....)(?!$)");
+    private static final SecureRandom RANDOM = new SecureRandom();
+
+    private Secrets() {}
+
+    static String token() {
+        return word(TOKEN_BITS);
+    }
+
+    /** Short, and in groups: somebody may have to type it. */
+    public static String invitation() {
+        return inGroups(word(INVITATION_BITS));
+    }
+
+    public static String inGroups(String word) {
+        return FOUR.matcher(word).replaceAll("$1-");
+    }
+
+    private static String word(int bits) {
+        return new BigInteger(bits, RANDOM).toString(Character.MAX_RADIX);
+    }
+
+    /**
+     * Returns the secret of an invitation as somebody has typed or pasted it: alone, or at the end
+     * of the line that {@code belay user add} printed. The certificate's fingerprint after the dot
+     * is for the client, and no part of the secret.
+     */
+    public static Secret ofInvitation(String typed) {
+        var line = typed.strip();
+        var code = line.substring(line.lastIndexOf(' ') + 1).replaceFirst("\\..*", "");
+        return secret(code.replace("-", "").toLowerCase(Locale.ROOT));
+    }
+
+    /** Nobody who reads it finds the word, which is too long to be tried out. */
+    static Secret secret(String word) {
+        return new Secret(JoinToken.hash(word));
+    }
+}

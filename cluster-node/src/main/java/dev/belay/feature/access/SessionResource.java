@@ -1,0 +1,288 @@
+package dev.belay.feature.access;
+
+import dev.belay.admin.Admin;
+import dev.belay.admin.Admin.Outcome;
+import dev.belay.decision.access.AccessInput;
+import dev.belay.decision.access.Accounts;
+import dev.belay.decision.access.Accounts.User;
+import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.Role;
+import dev.belay.decision.access.Secret;
+import dev.belay.http.Answers;
+import dev.belay.http.Caller;
+import dev.belay.http.Carrier;
+import dev.belay.http.Endpoint;
+import dev.belay.http.Gate;
+import dev.belay.http.Problem;
+import dev.belay.http.Problem.Code;
+import dev.belay.http.ProblemException;
+import dev.belay.http.Query;
+import dev.belay.http.RequestBody;
+import dev.belay.input.Fields;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
+import org.apache.pekko.http.javadsl.model.HttpEntity;
+import org.apache.pekko.http.javadsl.model.HttpHeader;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+import org.apache.pekko.http.javadsl.model.headers.RawHeader;
+
+/**
+ * {@code /session}: somebody shows a password or a token once, and gets a word that lets them in
+ * from then on. It comes as a cookie. No script can read that, and pages of other sites do not send
+ * it.
+ */
+public final class SessionResource {
+    private static final int MOST = 60;
+
+    /** Leaves room for the whole line that {@code belay user add} prints. */
+    private static final int LONGEST_INVITATION = 500;
+
+    private static final CompletionStage<Accounts> NOTHING_TO_DO =
+            CompletableFuture.completedFuture(Accounts.NEW);
+
+    private final Admin admin;
+    private final Carrier carrier;
+    private final Gate gate;
+    private final Authenticator callers;
+    private final LoginThrottle guesses = new LoginThrottle(System::nanoTime);
+    private final Endpoint endpoint;
+
+    public SessionResource(Admin admin, Duration patience, Endpoint endpoint) {
+        this.admin = admin;
+        this.carrier = new Carrier(patience);
+        this.gate = endpoint.gate();
+        this.callers = new Authenticator(gate, admin, Clock.systemUTC());
+        this.endpoint = endpoint;
+    }
+
+    /**
+     * Who is logged in.
+     *
+     * @param end null: it does not end by itself
+     * @param loginAt where people on other machines log in; null: the configuration says it
+     * @param certificate the fingerprint of the one that this node has made itself, and shows there
+     */
+    public record SessionView(
+            boolean open,
+            String name,
+            Role role,
+            List<String> vms,
+            Optional<Instant> end,
+            Optional<String> loginAt,
+            Optional<String> certificate) {}
+
+    private SessionView view(Caller caller) {
+        return new SessionView(
+                true,
+                caller.name(),
+                caller.may().role(),
+                caller.may().vms(),
+                caller.end(),
+                endpoint.outsideUrl(),
+                endpoint.outer().map(outer -> outer.certificate().fingerprint().toString()));
+    }
+
+    /**
+     * What somebody types to log in.
+     *
+     * @param invitation instead of a name, for the first time
+     * @param from which machine or browser
+     */
+    private record Attempt(
+            Optional<String> name, Optional<String> invitation, String password, String from) {}
+
+    public CompletionStage<HttpResponse> show(HttpRequest request) {
+        Query.of(request);
+        return CompletableFuture.completedFuture(Answers.json(200, view(Caller.of(request))));
+    }
+
+    public CompletionStage<HttpResponse> open(HttpRequest request) {
+        Query.of(request);
+        return ((HttpEntity.Strict) request.entity()).getData().isEmpty()
+                ? withToken(request)
+                : withPassword(request);
+    }
+
+    private CompletionStage<HttpResponse> withToken(HttpRequest request) {
+        var authorization = Authenticator.authorization(request);
+        if (gate.isToken(authorization)) {
+            return opened(Caller.WITH_TOKEN, gate.session());
+        }
+        if (callers.isNoPage(request)) {
+            return opened(callers.of(request).orElseThrow(), Gate.word(authorization));
+        }
+        if (gate.session().isPresent() || admin.accounts().areUsed()) {
+            throw new ProblemException(callers.refusal(request));
+        }
+        return opened(Caller.ANYBODY, Optional.empty());
+    }
+
+    private CompletionStage<HttpResponse> withPassword(HttpRequest request) {
+        var attempt =
+                RequestBody.read(
+                        (HttpEntity.Strict) request.entity(),
+                        "name and password",
+                        SessionResource::attempt);
+        if (!admin.knowsAccounts()) {
+            throw new ProblemException(Authenticator.notYet());
+        }
+        var word = Secrets.token();
+        return attempt.invitation()
+                .map(invitation -> choose(attempt, invitation, Authenticator.from(request), word))
+                .orElseGet(() -> logIn(attempt, Authenticator.from(request), word))
+                .thenApply(accounts -> accounts.bearer(Secrets.secret(word), Instant.now()))
+                .thenCompose(bearer -> opened(Caller.of(bearer.orElseThrow()), Optional.of(word)));
+    }
+
+    private static Attempt attempt(Fields fields) {
+        var password = fields.text("password", Passwords.LONGEST);
+        var invitation = fields.text("invitation", LONGEST_INVITATION);
+        var name = fields.text("name", MOST);
+        if (!fields.has("invitation")) {
+            fields.required("name", name, "your user name");
+        }
+        if (invitation.isPresent()
+                && password.filter(it -> it.length() < Passwords.SHORTEST).isPresent()) {
+            fields.fault(
+                    "password",
+                    "must be at least %d characters long".formatted(Passwords.SHORTEST));
+        }
+        return new Attempt(
+                name,
+                invitation,
+                fields.required("password", password, "a password"),
+                fields.text("from", MOST).orElse("browser"));
+    }
+
+    private CompletionStage<Accounts> choose(
+            Attempt attempt, String invitation, String address, String word) {
+        var secret = Secrets.ofInvitation(invitation);
+        var user = admin.accounts().invited(secret, Instant.now());
+        if (user.isEmpty()) {
+            throw new ProblemException(
+                    Code.UNAUTHORIZED,
+                    "This invitation code has already been used, is more than a day old, or is not valid for this cluster. Nothing was changed.",
+                    "If you have already set a password, log in with it. Otherwise, ask an admin for a new code: belay user add.");
+        }
+        return Passwords.hashed(attempt.password())
+                .thenCompose(password ->
+                        carry(
+                                user.get().name(),
+                                address,
+                                new AccessInput.ChoosePassword(
+                                        secret, password, attempt.from(), Secrets.secret(word))));
+    }
+
+    private CompletionStage<Accounts> logIn(Attempt attempt, String address, String word) {
+        var name = attempt.name().orElseThrow();
+        guesses.begin(name, address)
+                .ifPresent(wait -> {
+                    throw new ProblemException(
+                            Code.TOO_MANY_REQUESTS,
+                            "Too many failed logins from this address. Nothing was changed.",
+                            "Try again in %d s.".formatted(wait.toSeconds() + 1));
+                });
+        var user = admin.accounts().user(name);
+        var kept = user.flatMap(User::password);
+        return compared(name, address, attempt, kept)
+                .thenCompose(isRight -> {
+                    if (!isRight) {
+                        guesses.wrong(name, user.isPresent(), address);
+                        throw new ProblemException(
+                                Code.UNAUTHORIZED,
+                                "Incorrect user name or password. Nothing was changed.",
+                                "Try again. If you have not set a password yet, choose \"Use an invitation code\" in the web console. An admin can look up user names: belay user list.");
+                    }
+                    guesses.right(name, address);
+                    return carry(name, address, logIn(name, kept.orElseThrow(), attempt, word));
+                });
+    }
+
+    private CompletionStage<Boolean> compared(
+            String name, String address, Attempt attempt, Optional<Secret> kept) {
+        try {
+            return Passwords.isRight(attempt.password(), kept);
+        } catch (ProblemException e) {
+            guesses.withdraw(name, address);
+            throw e;
+        }
+    }
+
+    private static AccessInput logIn(String name, Secret password, Attempt attempt, String word) {
+        return new AccessInput.LogIn(name, password, attempt.from(), Secrets.secret(word));
+    }
+
+    private CompletionStage<Accounts> carry(String name, String address, AccessInput wish) {
+        var what = wish.getClass().getSimpleName();
+        return carrier.carry(
+                new Carrier.Wish(
+                        "login",
+                        "/api/v1/session",
+                        "Retrying is safe: log in with your user name and password",
+                        true),
+                admin.request(wish, new Asked(Instant.now(), name, address, "", what)),
+                SessionResource::refused);
+    }
+
+    private static Problem refused(Outcome.Refused<Accounts> refused) {
+        return AccessResource.refused(refused);
+    }
+
+    private CompletionStage<HttpResponse> opened(Caller caller, Optional<String> word) {
+        return CompletableFuture.completedFuture(
+                Answers.json(200, view(caller))
+                        .addHeaders(
+                                word.map(this::cookie).stream()
+                                        .map(HttpHeader.class::cast)
+                                        .toList()));
+    }
+
+    private HttpHeader cookie(String session) {
+        return RawHeader.create(
+                "Set-Cookie",
+                "%s=%s; Path=/; HttpOnly; SameSite=Strict%s"
+                        .formatted(
+                                Gate.COOKIE,
+                                session,
+                                endpoint.tls().isPresent() ? "; Secure" : ""));
+    }
+
+    /** Ends a login, or only takes the cookie away that stands for a token. */
+    public CompletionStage<HttpResponse> close(HttpRequest request) {
+        Query.of(request);
+        var word = Gate.word(Authenticator.authorization(request)).or(() -> of(request));
+        return word.map(it ->
+                        admin.accounts().areUsed() ? logOut(Caller.of(request), it) : NOTHING_TO_DO)
+                .orElse(NOTHING_TO_DO)
+                .thenApply(_ ->
+                        Answers.json(200, Map.of("open", false))
+                                .addHeader(
+                                        RawHeader.create(
+                                                "Set-Cookie",
+                                                Gate.COOKIE
+                                                        + "=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict")));
+    }
+
+    private CompletionStage<Accounts> logOut(Caller caller, String word) {
+        return carry(caller.name(), caller.from(), new AccessInput.LogOut(Secrets.secret(word)));
+    }
+
+    /** What this request has of it. */
+    static Optional<String> of(HttpRequest request) {
+        return request.getHeader("Cookie")
+                .flatMap(sent ->
+                        Stream.of(sent.value().split(";"))
+                                .map(String::strip)
+                                .filter(cookie -> cookie.startsWith(Gate.COOKIE + "="))
+                                .map(cookie -> cookie.substring(Gate.COOKIE.length() + 1))
+                                .findFirst());
+    }
+}

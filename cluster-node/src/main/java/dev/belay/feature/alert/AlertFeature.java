@@ -1,0 +1,94 @@
+package dev.belay.feature.alert;
+
+import dev.belay.cluster.Lifeline;
+import dev.belay.cluster.NodeReport;
+import dev.belay.cluster.NodeReports;
+import dev.belay.config.HostAddress;
+import dev.belay.config.NodeSettings;
+import dev.belay.http.Endpoint;
+import dev.belay.node.ClusterAdmin;
+import dev.belay.tls.ServerCertificate;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Instant;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/** Wires up a node's alerts, and the report about itself that it shares with the other nodes. */
+public final class AlertFeature {
+    private AlertFeature() {}
+
+    /** Returns the alerts, which the caller starts and closes. */
+    public static AlertService of(
+            NodeSettings settings,
+            ClusterAdmin admin,
+            BooleanSupplier leads,
+            Lifeline lifeline,
+            Endpoint endpoint) {
+        var self = settings.self();
+        var ways =
+                new AlertTransports(
+                        settings.text("alerts.command"),
+                        new Webhook(
+                                settings.text("alerts.webhook"),
+                                settings.text("alerts.webhook-format")),
+                        settings.mail()
+                                .map(account ->
+                                        new AlertMail(
+                                                account,
+                                                HostAddress.inGreetings(self.address()),
+                                                () -> firstNode(settings))));
+        var alerts =
+                new AlertService(
+                        admin,
+                        self.name(),
+                        leads,
+                        Clock.systemUTC(),
+                        ways,
+                        settings.text("alerts.heartbeat-url"),
+                        settings.dataDir());
+        // Read once: the node serves this certificate until it restarts, whatever becomes of the
+        // file.
+        var file = settings.text("http.certificate");
+        var validity =
+                file.isEmpty()
+                        ? endpoint.outer().map(outer -> outer.certificate().validity())
+                        : ServerCertificate.validity(Path.of(file));
+        var remedy =
+                file.isEmpty()
+                        ? "Restart that node to generate a new certificate. The fingerprint will change."
+                        : "Renew %s, then restart that node.".formatted(file);
+        Supplier<NodeReport> own =
+                () ->
+                        new NodeReport(
+                                endpoint.consoleUrl(
+                                                HostAddress.beforePort(self.address()),
+                                                admin.accounts().areUsed())
+                                        .orElse(""),
+                                !alerts.undelivered().isEmpty(),
+                                Stream.concat(
+                                                alerts.problems().stream(),
+                                                validity
+                                                        .flatMap(period ->
+                                                                period.ofCertificate(
+                                                                        self.name(),
+                                                                        remedy,
+                                                                        Instant.now()))
+                                                        .stream())
+                                        .toList());
+        var reports = new NodeReports(settings.directory(), settings.lifelines().node(), own);
+        lifeline.reportIs(own);
+        admin.alertsAre(alerts::test, reports::of);
+        reports.start();
+        return alerts;
+    }
+
+    /** Tells this cluster from others, whose nodes have other addresses. */
+    private static String firstNode(NodeSettings settings) {
+        return settings.directory().nodes().stream()
+                .map(node -> node.name() + " " + node.address())
+                .min(String::compareTo)
+                .orElseThrow();
+    }
+}

@@ -1,0 +1,72 @@
+package dev.belay.feature.alert;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
+import dev.belay.decision.alert.Alert;
+import dev.belay.os.DurableFile;
+import dev.belay.qemu.host.StoredJson;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Remembers across restarts which open problems were delivered. Losing the file only repeats
+ * alerts.
+ */
+final class DeliveredAlerts {
+    private static final Logger LOG = LoggerFactory.getLogger(DeliveredAlerts.class);
+
+    private static final ObjectMapper JSON =
+            StoredJson.MAPPER.copy().registerModule(new JavaTimeModule());
+
+    private final Path file;
+
+    /** Its own thread writes, because a hanging disk must not hold back the alert about it. */
+    private final Executor writer =
+            new ThreadPoolExecutor(
+                    0,
+                    1,
+                    1,
+                    TimeUnit.SECONDS,
+                    new ArrayBlockingQueue<>(1),
+                    Thread.ofPlatform().daemon().name("delivered-alerts").factory(),
+                    new ThreadPoolExecutor.DiscardOldestPolicy());
+
+    private Optional<List<Alert>> written = Optional.empty();
+
+    DeliveredAlerts(Path dataDir) {
+        file = dataDir.resolve("delivered-alerts.json");
+    }
+
+    List<Alert> read() {
+        try {
+            return Files.exists(file)
+                    ? List.of(JSON.readValue(file.toFile(), Alert[].class))
+                    : List.of();
+        } catch (IOException e) {
+            LOG.warn("cannot read {}: {}", file, e.getMessage());
+            return List.of();
+        }
+    }
+
+    void write(List<Alert> content) {
+        if (!written.equals(Optional.of(content))) {
+            written = Optional.of(content);
+            writer.execute(() -> {
+                try {
+                    DurableFile.write(file, JSON.writeValueAsString(content));
+                } catch (IOException e) {
+                    LOG.warn("cannot write {}: {}", file, e.getMessage());
+                }
+            });
+        }
+    }
+}

@@ -1,0 +1,157 @@
+package dev.belay.feature.alert;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.decision.alert.Alert;
+import dev.belay.feature.alert.WebhookClient.Payload;
+import java.io.IOException;
+import java.net.URLEncoder;
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Formats alerts for the service behind a webhook URL.
+ *
+ * @param url empty: there is none
+ * @param format as {@code belay.alerts.webhook-format}
+ */
+record Webhook(String url, String format) {
+    static final Webhook NONE = new Webhook("", "auto");
+
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    /** In bytes of UTF-8; Discord has the lowest limit, 2000 characters. */
+    private static final int MAX_TEXT = 1900;
+
+    private static final int MAX_TITLE = 240;
+
+    /** The first whose pattern matches the URL's host and path is chosen. */
+    private enum Receiver {
+        SLACK("hooks\\.slack(-gov)?\\.com/services/.*|(\\w+\\.)?discord(app)?\\.com/.*/slack"),
+        DISCORD("(\\w+\\.)?discord(app)?\\.com/.*"),
+        TEAMS("[^/]*\\.(logic\\.azure|powerplatform|powerautomate)\\.(com|us)/.*"),
+        GOOGLE_CHAT("chat\\.googleapis\\.com/.*"),
+        NTFY("ntfy\\.[^/]*/.+"),
+        UPTIME_KUMA(".*/api/push/\\w+"),
+        JSON(".*");
+
+        private final String pattern;
+
+        Receiver(String pattern) {
+            this.pattern = pattern;
+        }
+    }
+
+    private Receiver receiver() {
+        var place =
+                url.toLowerCase(Locale.ROOT)
+                        .replaceFirst("^https?://([^/?#]*@)?", "")
+                        .replaceFirst("[?#].*", "")
+                        .replaceFirst(":\\d+/", "/");
+        return format.equals("auto")
+                ? Stream.of(Receiver.values())
+                        .filter(receiver -> place.matches(receiver.pattern))
+                        .findFirst()
+                        .orElseThrow()
+                : Receiver.valueOf(format.toUpperCase(Locale.ROOT).replace('-', '_'));
+    }
+
+    /** Whether the receiver wants the overall {@link #state} regularly, instead of messages. */
+    boolean isMonitor() {
+        return !url.isEmpty() && receiver() == Receiver.UPTIME_KUMA;
+    }
+
+    /** Returns a push for Uptime Kuma, which is down while any alert is open. */
+    Payload state(List<Alert> open) {
+        var text =
+                open.isEmpty()
+                        ? "OK"
+                        : open.stream().map(AlertText::title).collect(Collectors.joining("; "));
+        return Payload.get(
+                "%s?status=%s&msg=%s"
+                        .formatted(
+                                url.replaceFirst("[?#].*", ""),
+                                open.isEmpty() ? "up" : "down",
+                                URLEncoder.encode(cut(text, MAX_TITLE), StandardCharsets.UTF_8)));
+    }
+
+    /**
+     * Returns one message. Guests and users wrote parts of it, so it must not mention anybody or
+     * disguise a link.
+     */
+    Payload message(Alert alert) throws IOException {
+        var title = AlertText.title(alert);
+        var text = cut((title + "\n" + AlertText.plain(alert)).replace("](", "] ("), MAX_TEXT);
+        return switch (receiver()) {
+            case JSON, UPTIME_KUMA -> json(JSON.readTree(AlertText.json(alert)));
+            case SLACK ->
+                    json(
+                            Map.of(
+                                    "text",
+                                    text.replace("&", "&amp;")
+                                            .replace("<", "&lt;")
+                                            .replace(">", "&gt;")));
+            case DISCORD ->
+                    json(Map.of("content", text, "allowed_mentions", Map.of("parse", List.of())));
+            case GOOGLE_CHAT -> json(Map.of("text", text.replace('<', '‹').replace('>', '›')));
+            case TEAMS -> json(card(alert, text));
+            case NTFY ->
+                    new Payload(
+                            url,
+                            Map.of(
+                                    "Content-Type",
+                                    "text/plain; charset=UTF-8",
+                                    "Title",
+                                    cut(title, MAX_TITLE).replaceAll("[^ -~]", "?"),
+                                    "Priority",
+                                    !alert.over() && alert.concern().needsSomebody()
+                                            ? "high"
+                                            : "default"),
+                            cut(AlertText.plain(alert), MAX_TEXT));
+        };
+    }
+
+    private ObjectNode card(Alert alert, String text) throws IOException {
+        // Custom flows live at the same URLs, and may read the fields that 0.2.0 sent.
+        var message =
+                format.equals("auto")
+                        ? (ObjectNode) JSON.readTree(AlertText.json(alert))
+                        : JSON.createObjectNode();
+        var blocks =
+                message.put("type", "message")
+                        .putArray("attachments")
+                        .addObject()
+                        .put("contentType", "application/vnd.microsoft.card.adaptive")
+                        .putNull("contentUrl")
+                        .putObject("content")
+                        .put("$schema", "http://adaptivecards.io/schemas/adaptive-card.json")
+                        .put("type", "AdaptiveCard")
+                        .put("version", "1.2")
+                        .putArray("body");
+        text.lines()
+                .forEach(line ->
+                        blocks.addObject()
+                                .put("type", "TextBlock")
+                                .put("text", line)
+                                .put("wrap", true));
+        ((ObjectNode) blocks.get(0)).put("weight", "Bolder");
+        return message;
+    }
+
+    private Payload json(Object body) throws IOException {
+        return new Payload(
+                url, Map.of("Content-Type", "application/json"), JSON.writeValueAsString(body));
+    }
+
+    private static String cut(String text, int bytes) {
+        var rest = CharBuffer.wrap(text);
+        StandardCharsets.UTF_8.newEncoder().encode(rest, ByteBuffer.allocate(bytes), true);
+        return rest.hasRemaining() ? text.substring(0, rest.position()) + "…" : text;
+    }
+}

@@ -1,0 +1,141 @@
+package dev.belay.feature.alert;
+
+import dev.belay.tls.Trust;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.URI;
+import java.net.URLDecoder;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.channels.UnresolvedAddressException;
+import java.nio.charset.StandardCharsets;
+import java.security.cert.CertPathBuilderException;
+import java.util.Base64;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.regex.Pattern;
+import javax.net.ssl.SSLException;
+
+/**
+ * Calls a webhook or heartbeat URL as curl would: HTTP/1.1, the machine's CAs, and the login from
+ * the URL.
+ */
+final class WebhookClient {
+
+    private static final int MAX_ANSWER = 2000;
+
+    /** Shorter parts of a URL are no secrets, and may be ordinary words of the answer. */
+    private static final int MIN_SECRET = 10;
+
+    private static final Pattern LOGIN = Pattern.compile("^(https?://)([^/?#]*)@");
+
+    private WebhookClient() {}
+
+    /**
+     * What to send.
+     *
+     * @param body empty for a GET
+     */
+    record Payload(String url, Map<String, String> headers, String body) {
+        static Payload get(String url) {
+            return new Payload(url, Map.of(), "");
+        }
+    }
+
+    /** Returns why the call failed, without the URL's secrets; an empty text if it succeeded. */
+    static String send(Payload payload) throws InterruptedException {
+        // A platform thread, because a DNS lookup would block a virtual thread's carrier.
+        var call = new FutureTask<>(() -> exchange(payload));
+        Thread.ofPlatform().daemon().name("web-call").start(call);
+        try {
+            return redacted(
+                    call.get(AlertTransports.LIMIT.toMillis(), TimeUnit.MILLISECONDS),
+                    payload.url());
+        } catch (ExecutionException e) {
+            return redacted(explain(Objects.requireNonNullElse(e.getCause(), e)), payload.url());
+        } catch (TimeoutException _) {
+            return "timed out after %d s".formatted(AlertTransports.LIMIT.toSeconds());
+        } finally {
+            call.cancel(true);
+        }
+    }
+
+    private static String exchange(Payload payload) throws IOException, InterruptedException {
+        var login = LOGIN.matcher(payload.url());
+        var request = HttpRequest.newBuilder().header("User-Agent", "Belay");
+        if (login.find()) {
+            var text =
+                    URLDecoder.decode(login.group(2).replace("+", "%2B"), StandardCharsets.UTF_8)
+                            + (login.group(2).contains(":") ? "" : ":");
+            request.header(
+                    "Authorization",
+                    "Basic "
+                            + Base64.getEncoder()
+                                    .encodeToString(text.getBytes(StandardCharsets.UTF_8)));
+        }
+        request.uri(URI.create(login.replaceFirst("$1")));
+        payload.headers().forEach(request::header);
+        if (!payload.body().isEmpty()) {
+            request.POST(BodyPublishers.ofString(payload.body()));
+        }
+        // A redirected POST would arrive as a GET, without the alert.
+        var client =
+                HttpClient.newBuilder()
+                        .version(HttpClient.Version.HTTP_1_1)
+                        .sslContext(Trust.ofThisMachine())
+                        .followRedirects(
+                                payload.body().isEmpty()
+                                        ? HttpClient.Redirect.NORMAL
+                                        : HttpClient.Redirect.NEVER)
+                        .build();
+        try {
+            var response = client.send(request.build(), BodyHandlers.ofInputStream());
+            try (var body = response.body()) {
+                if (response.statusCode() / 100 == 2) {
+                    return "";
+                }
+                var location = response.headers().firstValue("Location");
+                var said =
+                        location.isPresent()
+                                ? "use the redirect target instead: " + location.get()
+                                : new String(body.readNBytes(MAX_ANSWER), StandardCharsets.UTF_8);
+                return "HTTP status " + response.statusCode() + (said.isBlank() ? "" : ": " + said);
+            }
+        } finally {
+            client.shutdownNow();
+        }
+    }
+
+    private static String explain(Throwable failure) {
+        for (var cause = failure; cause != null; cause = cause.getCause()) {
+            if (cause instanceof CertPathBuilderException) {
+                return "the TLS certificate is not trusted. Copy the CA certificate to /usr/local/share/ca-certificates and run update-ca-certificates";
+            }
+            if (cause instanceof UnresolvedAddressException) {
+                return "the host name cannot be resolved. Check the URL and DNS";
+            }
+        }
+        return switch (failure) {
+            case ConnectException _ -> "cannot connect. Check the host, port and firewall";
+            case IllegalArgumentException _ ->
+                    "the URL is invalid. Percent-encode special characters";
+            case SSLException _ -> "TLS failed: " + failure.getMessage();
+            default -> "the connection failed: " + failure.getMessage();
+        };
+    }
+
+    /** Viewers can read the result in the status, and error pages often repeat the URL. */
+    private static String redacted(String text, String url) {
+        var shown = text;
+        for (var part : url.replaceFirst("^https?://[^/?#]*", "").split("[/?&=]", -1)) {
+            shown = part.length() < MIN_SECRET ? shown : shown.replace(part, "…");
+        }
+        return AlertText.line(shown);
+    }
+}

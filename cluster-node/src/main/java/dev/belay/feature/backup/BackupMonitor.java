@@ -1,0 +1,153 @@
+package dev.belay.feature.backup;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.admin.Admin.Outcome;
+import dev.belay.decision.backup.BackupPlan.BackupTry;
+import dev.belay.qemu.host.StoredJson;
+import dev.belay.server.GuestStreams;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.LinkedHashSet;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.stream.javadsl.Framing;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.apache.pekko.stream.javadsl.SinkQueueWithCancel;
+import org.apache.pekko.util.ByteString;
+
+/** Listens to one backup until its end, as the command does for a person. Blocks. */
+final class BackupMonitor {
+    /** A target that hangs would hold up the backups of all other VMs. */
+    static final Duration STANDS_STILL = Duration.ofHours(1);
+
+    private static final Duration LOOK = Duration.ofSeconds(1);
+    private static final int LONGEST_LINE = 64 * 1024;
+
+    /** The journal keeps a remark for ever. */
+    private static final int LONGEST_REMARK = 400;
+
+    private final ActorSystem<?> system;
+    private final Clock clock;
+    private final Instant began;
+    private final BooleanSupplier isWanted;
+
+    private final Set<String> remarks = new LinkedHashSet<>();
+    private int percent = -1;
+    private Instant advanced;
+
+    /**
+     * @param isWanted is asked each second; once it says no, the backup is broken off
+     */
+    BackupMonitor(ActorSystem<?> system, Clock clock, Instant began, BooleanSupplier isWanted) {
+        this.system = system;
+        this.clock = clock;
+        this.began = began;
+        this.isWanted = isWanted;
+        this.advanced = began;
+    }
+
+    /**
+     * Tells what came of the backup; empty: it was not wanted any more.
+     *
+     * @param begins fails by itself if nobody answers
+     */
+    Optional<BackupTry> follow(CompletionStage<Outcome<GuestStreams>> begins)
+            throws InterruptedException {
+        try {
+            return switch (begins.toCompletableFuture().get()) {
+                case Outcome.Refused<GuestStreams>(_, var why) -> failed(why);
+                case Outcome.Done<GuestStreams>(var news) -> listen(news);
+            };
+        } catch (ExecutionException | JsonProcessingException e) {
+            return failed("The server running the backup stopped responding");
+        }
+    }
+
+    private Optional<BackupTry> listen(GuestStreams news)
+            throws InterruptedException, ExecutionException, JsonProcessingException {
+        var lines =
+                news.listening()
+                        .via(Framing.delimiter(ByteString.fromString("\n"), LONGEST_LINE))
+                        .runWith(Sink.queue(), system);
+        try {
+            return read(lines);
+        } finally {
+            lines.cancel();
+        }
+    }
+
+    private Optional<BackupTry> read(SinkQueueWithCancel<ByteString> lines)
+            throws InterruptedException, ExecutionException, JsonProcessingException {
+        var next = lines.pull().toCompletableFuture();
+        while (isWanted.getAsBoolean()) {
+            try {
+                var line = next.get(LOOK.toMillis(), TimeUnit.MILLISECONDS);
+                var end =
+                        line.isEmpty()
+                                ? failed("Lost the connection to the server running the backup")
+                                : heard(StoredJson.MAPPER.readTree(line.get().utf8String()));
+                if (end.isPresent()) {
+                    return end;
+                }
+                next = lines.pull().toCompletableFuture();
+            } catch (TimeoutException _) {
+                if (clock.instant().isAfter(advanced.plus(STANDS_STILL))) {
+                    return failed(
+                            "No progress for an hour. Check that the backup directory is writable");
+                }
+            }
+        }
+        return Optional.empty();
+    }
+
+    /** Empty: the backup goes on. */
+    private Optional<BackupTry> heard(JsonNode line) {
+        if (line.has("error")) {
+            return failed(line.path("error").asText());
+        }
+        if (line.has("warning")) {
+            remarks.add(line.path("warning").asText());
+        }
+        if (!line.path("removed").isEmpty()) {
+            remarks.add(
+                    line.path("removed")
+                            .valueStream()
+                            .map(JsonNode::asText)
+                            .collect(Collectors.joining(", ", "removed ", "")));
+        }
+        if (line.path("percent").asInt(-1) > percent) {
+            percent = line.path("percent").asInt();
+            advanced = clock.instant();
+        }
+        return line.path("done").asBoolean()
+                ? ended(
+                        Optional.of(line.path("folder").asText()),
+                        "On %s%s"
+                                .formatted(
+                                        line.path("server").asText(),
+                                        remarks.isEmpty() ? "" : ": " + String.join("; ", remarks)))
+                : Optional.empty();
+    }
+
+    private Optional<BackupTry> failed(String why) {
+        return ended(Optional.empty(), why);
+    }
+
+    private Optional<BackupTry> ended(Optional<String> folder, String remark) {
+        return Optional.of(
+                new BackupTry(
+                        began,
+                        clock.instant(),
+                        folder,
+                        remark.substring(0, Math.min(remark.length(), LONGEST_REMARK))));
+    }
+}

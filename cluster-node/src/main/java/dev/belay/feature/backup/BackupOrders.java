@@ -1,0 +1,59 @@
+package dev.belay.feature.backup;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.admin.Admin;
+import dev.belay.decision.backup.BackupOrder;
+import dev.belay.http.Json;
+import dev.belay.model.DiskKind;
+import dev.belay.model.VmSpec;
+import dev.belay.spec.SpecFields;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/** Names a backup, and writes down how to make the VM again. */
+public final class BackupOrders {
+    private static final DateTimeFormatter TIME =
+            DateTimeFormatter.ofPattern("yyyyMMdd-HHmmss").withZone(ZoneOffset.UTC);
+
+    private BackupOrders() {}
+
+    /**
+     * Returns the order for a backup that begins now.
+     *
+     * @param to the user's folder, in which the backup is a new one
+     * @param keep as {@link BackupOrder#keep}
+     */
+    public static BackupOrder of(Admin admin, VmSpec spec, String to, int keep, Instant now) {
+        var folder = "%s/%s-%s".formatted(to.replaceAll("/+$", ""), spec.name(), TIME.format(now));
+        return new BackupOrder(folder, specification(spec, folder), keep, needed(admin));
+    }
+
+    /**
+     * Returns the directories with files that a VM needs, such as a restored one that has not
+     * started yet.
+     */
+    private static Set<String> needed(Admin admin) {
+        return admin.vms().stream()
+                .flatMap(vm -> vm.vm().past().withoutSpentImages(vm.vm().spec()).files())
+                .map(path -> String.valueOf(Path.of(path).getParent()))
+                .collect(Collectors.toSet());
+    }
+
+    /** As people write it, with the images of the backup. */
+    private static String specification(VmSpec spec, String folder) {
+        var fields = SpecFields.of(spec);
+        for (int k = 0; k < spec.disks().size(); k++) {
+            if (spec.disks().get(k).kind() == DiskKind.MIRRORED) {
+                var disk = (ObjectNode) fields.path("disks").path(k);
+                disk.remove("path");
+                disk.put("image", "%s/%s.qcow2".formatted(folder, spec.disks().get(k).name()));
+                disk.put("format", "qcow2");
+            }
+        }
+        return Json.text(fields);
+    }
+}

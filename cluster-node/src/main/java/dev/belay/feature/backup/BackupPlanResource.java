@@ -1,0 +1,186 @@
+package dev.belay.feature.backup;
+
+import dev.belay.admin.Admin;
+import dev.belay.admin.Admin.Outcome;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.backup.BackupOrder;
+import dev.belay.decision.backup.BackupPlan;
+import dev.belay.decision.backup.BackupPlan.BackupTry;
+import dev.belay.decision.backup.BackupPlan.Daily;
+import dev.belay.decision.backup.BackupPlanInput.PlanBackups;
+import dev.belay.decision.backup.BackupPlans;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.feature.drill.DrillPlanResource;
+import dev.belay.feature.vm.VmResource;
+import dev.belay.http.Answers;
+import dev.belay.http.Caller;
+import dev.belay.http.Carrier;
+import dev.belay.http.Problem;
+import dev.belay.http.Problem.Code;
+import dev.belay.http.ProblemException;
+import dev.belay.http.Query;
+import dev.belay.http.RequestBody;
+import dev.belay.input.Fields;
+import dev.belay.model.VmName;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import org.apache.pekko.http.javadsl.model.HttpEntity;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+
+/** {@code /backups} and {@code /vms/{name}/backup/plan}: the backups that Belay makes by itself. */
+public final class BackupPlanResource {
+    private static final int LONGEST_FOLDER = 200;
+    private static final String USUAL_TIME = "03:00";
+
+    private final Admin admin;
+    private final Carrier carrier;
+    private final Clock clock;
+    private final Function<VmName, CompletionStage<Present>> vms;
+
+    /** What the API shows of a plan. */
+    public record BackupPlanView(
+            VmName vm,
+            String to,
+            Optional<Integer> keep,
+            String at,
+            String zone,
+            Instant next,
+            Optional<BackupTry> saved,
+            Optional<BackupTry> failed) {
+        static BackupPlanView of(BackupPlan plan, Instant now) {
+            var daily = plan.daily();
+            return new BackupPlanView(
+                    plan.vm(),
+                    daily.folder(),
+                    Optional.of(daily.keep()).filter(keep -> keep > 0),
+                    "%02d:%02d".formatted(daily.hour(), daily.minute()),
+                    daily.zone(),
+                    plan.next(now),
+                    plan.saved(),
+                    plan.failed());
+        }
+    }
+
+    /**
+     * @param vms finds a VM, or fails with the problem that there is none
+     */
+    public BackupPlanResource(
+            Admin admin,
+            Duration patience,
+            Clock clock,
+            Function<VmName, CompletionStage<Present>> vms) {
+        this.admin = admin;
+        this.carrier = new Carrier(patience);
+        this.clock = clock;
+        this.vms = vms;
+    }
+
+    public CompletionStage<HttpResponse> list(HttpRequest request) {
+        Query.of(request);
+        return CompletableFuture.completedFuture(
+                Answers.json(
+                        200,
+                        views(admin.backupPlans(), Caller.of(request)),
+                        Answers.current(admin.isCurrent())));
+    }
+
+    public CompletionStage<HttpResponse> plan(String name, HttpRequest request) {
+        var caller = operator(request);
+        var daily =
+                RequestBody.read(
+                        (HttpEntity.Strict) request.entity(),
+                        "to, keep, at and zone",
+                        BackupPlanResource::daily);
+        var vm = VmResource.name(name);
+        return vms.apply(vm)
+                .thenAccept(BackupPlanResource::mustBeSavable)
+                .thenCompose(_ -> carry(caller, new PlanBackups(vm, Optional.of(daily))));
+    }
+
+    private static void mustBeSavable(Present vm) {
+        BackupOrder.refusal(vm.vm().spec())
+                .ifPresent(why -> {
+                    throw new ProblemException(
+                            Problem.Code.CONFLICT,
+                            why + " Nothing was changed.",
+                            "Backups require mirrored disks.");
+                });
+    }
+
+    /**
+     * The plan of a deleted VM can be ended, too. A name without plan or VM may be a typing error.
+     */
+    public CompletionStage<HttpResponse> end(String name, HttpRequest request) {
+        var caller = operator(request);
+        var vm = VmResource.name(name);
+        var wish = new PlanBackups(vm, Optional.empty());
+        return admin.backupPlans().of(vm).isPresent()
+                ? carry(caller, wish)
+                : vms.apply(vm).thenCompose(_ -> carry(caller, wish));
+    }
+
+    private static Caller operator(HttpRequest request) {
+        Query.of(request);
+        var caller = Caller.of(request);
+        BackupResource.mustBeForAllVms(caller);
+        return caller;
+    }
+
+    private static Daily daily(Fields fields) {
+        var form = "the absolute path of a directory on the VM's servers, like /backup";
+        var to =
+                fields.required(
+                        "to",
+                        fields.text("to", LONGEST_FOLDER, form, text -> text.startsWith("/")),
+                        form);
+        int keep = fields.number("keep", 1, BackupResource.MOST_KEPT, Optional.of(0));
+        var at =
+                fields.text(
+                                "at",
+                                DrillPlanResource.MOST_ZONE,
+                                "a time of day like 03:00",
+                                text -> text.matches(DrillPlanResource.TIME))
+                        .orElse(USUAL_TIME)
+                        .split(":", -1);
+        return new Daily(
+                to,
+                keep,
+                Integer.parseInt(at[0]),
+                Integer.parseInt(at[1]),
+                fields.text("zone", DrillPlanResource.MOST_ZONE).orElse("UTC"));
+    }
+
+    private CompletionStage<HttpResponse> carry(Caller caller, PlanBackups wish) {
+        return carrier.carry(
+                        new Carrier.Wish(
+                                "set backup schedule for " + wish.vm(),
+                                "/api/v1/backups",
+                                "Retrying is safe: the request is idempotent",
+                                true),
+                        admin.request(wish, Optional.of(caller.asks(wish))),
+                        BackupPlanResource::refused)
+                .thenApply(plans -> Answers.json(200, views(plans, caller)));
+    }
+
+    private List<BackupPlanView> views(BackupPlans plans, Caller caller) {
+        var now = clock.instant();
+        return plans.all().stream()
+                .filter(plan -> caller.mayAskFor(plan.vm()))
+                .map(plan -> BackupPlanView.of(plan, now))
+                .toList();
+    }
+
+    private static Problem refused(Outcome.Refused<BackupPlans> refused) {
+        return new Problem(
+                refused.reason() == Reason.UNSUPPORTED ? Code.UNSUPPORTED : Code.CONFLICT,
+                Carrier.sentence(refused.message()),
+                "Nothing was changed.");
+    }
+}

@@ -1,0 +1,196 @@
+package dev.belay.feature.backup;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.admin.Admin;
+import dev.belay.admin.Admin.Outcome;
+import dev.belay.backup.BackupWriter;
+import dev.belay.cluster.BackupHistory;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.backup.BackupJob;
+import dev.belay.decision.backup.BackupOrder;
+import dev.belay.decision.backup.BackupPlanInput;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.BackupOptions;
+import dev.belay.model.ServerName;
+import dev.belay.model.StoredBackup;
+import dev.belay.model.VmName;
+import dev.belay.qemu.host.StepNews;
+import dev.belay.qemu.host.StoredJson;
+import dev.belay.server.GuestStreams;
+import dev.belay.server.ServerDesk;
+import dev.belay.server.ServerNode;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.IntFunction;
+import java.util.stream.Collectors;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.util.ByteString;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Starts a backup on the first server that can make it, and records the result in the journal.
+ *
+ * @param tooOld tells why the cluster cannot use what came with a version yet
+ */
+public record BackupStarter(
+        Admin admin,
+        BackupHistory history,
+        IntFunction<Optional<String>> tooOld,
+        Sender servers,
+        ActorSystem<?> system) {
+    private static final Logger LOG = LoggerFactory.getLogger(BackupStarter.class);
+
+    /** The cluster version that brought {@link BackupJob}. */
+    private static final int JOBS_SINCE = 3;
+
+    /** Sends a server a request that opens a stream. */
+    public interface Sender {
+        CompletionStage<Outcome<GuestStreams>> ask(
+                ServerName server,
+                Function<ActorRef<ServerDesk.GuestOpened>, ServerNode.Message> request);
+    }
+
+    public CompletionStage<Outcome<GuestStreams>> start(
+            VmState.Present vm, BackupOrder order, BackupOptions options) {
+        var spec = vm.vm().spec();
+        boolean isStopped = vm instanceof VmState.Stopped;
+        boolean isUpdating = tooOld.apply(JOBS_SINCE).isPresent();
+        var copies = CompleteCopies.of(vm);
+        var known = history.of(spec, order.folder(), options);
+        var refusal =
+                tooOld.apply(isStopped ? JOBS_SINCE : DailyBackups.SINCE)
+                        .or(() -> BackupOrder.refusal(spec))
+                        .or(() -> Optional.of(CompleteCopies.why(vm)).filter(_ -> copies.isEmpty()))
+                        .or(() ->
+                                Optional.of(
+                                                "This node is still catching up on the cluster log. Try again in a moment")
+                                        .filter(_ -> known.isEmpty()));
+        if (refusal.isPresent()) {
+            return CompletableFuture.completedFuture(
+                    new Outcome.Refused<>(Reason.CONFLICT, refusal.get()));
+        }
+        var jobs =
+                copies.stream()
+                        .map(disks -> new BackupJob(order, disks, known.filter(_ -> !isUpdating)))
+                        .toList();
+        var begun =
+                isStopped
+                        ? first(jobs)
+                        : new FileSystemFreeze(admin::open, system).around(vm, () -> first(jobs));
+        return isUpdating && order.keep() > 0
+                ? begun.thenApply(outcome ->
+                        FileSystemFreeze.withWarning(outcome, BackupWriter.RETENTION_PAUSED))
+                : begun;
+    }
+
+    private CompletionStage<Outcome<GuestStreams>> first(List<BackupJob> jobs) {
+        return first(jobs, new LinkedHashMap<>());
+    }
+
+    /** Tries the copies in turn; {@code refusals} collects the servers for each reason. */
+    private CompletionStage<Outcome<GuestStreams>> first(
+            List<BackupJob> jobs, Map<String, String> refusals) {
+        if (jobs.isEmpty()) {
+            return CompletableFuture.completedFuture(
+                    new Outcome.Refused<>(
+                            Reason.CONFLICT,
+                            refusals.entrySet().stream()
+                                    .map(refusal ->
+                                            "On %s: %s"
+                                                    .formatted(
+                                                            refusal.getValue(),
+                                                            refusal.getKey()
+                                                                    .replaceFirst("\\.$", "")))
+                                    .collect(Collectors.joining(". "))));
+        }
+        var job = jobs.getFirst();
+        return servers.ask(job.disks().server(), replyTo -> request(job, replyTo))
+                .exceptionally(_ ->
+                        new Outcome.Refused<>(
+                                Reason.CONFLICT,
+                                "the request timed out; check that the server is up and the backup storage is responding"))
+                .thenCompose(answer ->
+                        switch (answer) {
+                            case Outcome.Done<GuestStreams>(var steps) ->
+                                    CompletableFuture.completedFuture(
+                                            job.history().isPresent()
+                                                    ? new Outcome.Done<>(
+                                                            recorded(job.disks().vm(), steps))
+                                                    : answer);
+                            case Outcome.Refused<GuestStreams>(_, var why) -> {
+                                refusals.merge(
+                                        why,
+                                        job.disks().server().value(),
+                                        (one, other) -> one + " and " + other);
+                                yield first(jobs.subList(1, jobs.size()), refusals);
+                            }
+                        });
+    }
+
+    private static ServerNode.Message request(
+            BackupJob job, ActorRef<ServerDesk.GuestOpened> replyTo) {
+        if (job.history().isEmpty() && job.disks() instanceof BackupJob.InUse(var replica)) {
+            // A 0.2.0 server would prune by name, so it is told to keep all.
+            return new ServerDesk.BackUp(
+                    replica,
+                    new BackupOrder(job.order().folder(), job.order().specification(), 0, Set.of()),
+                    replyTo);
+        }
+        return new ServerDesk.StartBackup(job, replyTo);
+    }
+
+    /**
+     * Holds the last line back until the journal has the backup. Each element of the stream is one
+     * line.
+     */
+    private GuestStreams recorded(VmName vm, GuestStreams steps) {
+        return new GuestStreams(
+                steps.fromGuest()
+                        .mapAsync(
+                                1,
+                                line -> {
+                                    var step = StoredJson.MAPPER.readTree(line.utf8String());
+                                    if (!step.path("done").asBoolean()) {
+                                        return CompletableFuture.completedFuture(line);
+                                    }
+                                    var backup =
+                                            new StoredBackup(
+                                                    new ServerName(step.path("server").asText()),
+                                                    step.path("folder").asText(),
+                                                    step.path("mountPoint").asText(),
+                                                    step.path("fileSystem").asText(),
+                                                    step.path("removed")
+                                                            .valueStream()
+                                                            .map(JsonNode::asText)
+                                                            .toList());
+                                    return admin.request(
+                                                    new BackupPlanInput.RecordBackup(vm, backup),
+                                                    Optional.empty())
+                                            .handle((_, failure) ->
+                                                    failure == null
+                                                            ? line
+                                                            : unrecorded(backup, failure)
+                                                                    .concat(line));
+                                }),
+                steps.toGuest());
+    }
+
+    private static ByteString unrecorded(StoredBackup backup, Throwable failure) {
+        LOG.warn("backup {} may not be recorded in the cluster log", backup.folder(), failure);
+        return ByteString.fromArray(
+                StepNews.line(
+                        Map.of(
+                                "done",
+                                false,
+                                "warning",
+                                "the backup is complete, but the cluster may not have recorded it, so the next backup may not detect a missing mount")));
+    }
+}

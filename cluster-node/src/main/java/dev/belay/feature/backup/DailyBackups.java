@@ -1,0 +1,109 @@
+package dev.belay.feature.backup;
+
+import dev.belay.admin.Admin;
+import dev.belay.decision.backup.BackupPlan;
+import dev.belay.decision.backup.BackupPlanInput.TellBackup;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.BackupOptions;
+import dev.belay.model.VmName;
+import dev.belay.os.PeriodicTask;
+import java.time.Clock;
+import java.util.Optional;
+import java.util.concurrent.ExecutionException;
+import java.util.function.BooleanSupplier;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes the backups that are due, one at a time, while this node leads the journal. When it leads
+ * no more it breaks its backup off, because the next leader begins that anew.
+ */
+public final class DailyBackups implements AutoCloseable {
+    /** The cluster version from which on nodes know plans of backups. */
+    public static final int SINCE = 2;
+
+    private static final Logger LOG = LoggerFactory.getLogger(DailyBackups.class);
+
+    private final Admin admin;
+    private final BooleanSupplier leads;
+    private final ActorSystem<?> system;
+    private final Clock clock;
+    private final PeriodicTask looks =
+            new PeriodicTask("daily-backups", "run scheduled backups", this::look);
+
+    /**
+     * What came of the last backup, until this node has read that in the journal. Before that the
+     * backup looks due, and each repeat would push an older one out. Only the thread uses this.
+     */
+    private Optional<TellBackup> untold = Optional.empty();
+
+    public DailyBackups(Admin admin, BooleanSupplier leads, ActorSystem<?> system, Clock clock) {
+        this.admin = admin;
+        this.leads = leads;
+        this.system = system;
+        this.clock = clock;
+    }
+
+    public void start() {
+        looks.start();
+    }
+
+    @Override
+    public void close() {
+        looks.close();
+    }
+
+    void look() throws InterruptedException {
+        var plans = admin.backupPlans();
+        untold = untold.filter(news -> news.isNewTo(plans));
+        if (untold.isEmpty()
+                && !plans.all().isEmpty()
+                && leads.getAsBoolean()
+                && admin.isCurrent()) {
+            var turn = plans.turn(clock.instant(), vm -> whole(vm).isPresent());
+            if (turn.isPresent()) {
+                untold = make(turn.get());
+            }
+        }
+        if (untold.isPresent()) {
+            tell(untold.get());
+        }
+    }
+
+    private Optional<Present> whole(VmName name) {
+        return admin.vms().stream()
+                .filter(vm ->
+                        vm.vm().spec().name().equals(name) && !CompleteCopies.of(vm).isEmpty())
+                .findFirst();
+    }
+
+    /** Empty: nothing is to be told, and the backup stays due. */
+    private Optional<TellBackup> make(BackupPlan plan) throws InterruptedException {
+        var vm = whole(plan.vm());
+        if (vm.isEmpty()) {
+            return Optional.empty();
+        }
+        var daily = plan.daily();
+        var began = clock.instant();
+        var order =
+                BackupOrders.of(admin, vm.get().vm().spec(), daily.folder(), daily.keep(), began);
+        LOG.info("starting daily backup of {} to {}", plan.vm(), order.folder());
+        return new BackupMonitor(system, clock, began, () -> isWanted(plan))
+                .follow(admin.backUp(vm.get(), order, BackupOptions.DAILY))
+                .map(tried -> new TellBackup(plan.vm(), plan.since(), tried));
+    }
+
+    private boolean isWanted(BackupPlan plan) {
+        return leads.getAsBoolean()
+                && admin.backupPlans().of(plan.vm()).filter(plan::isSameWish).isPresent();
+    }
+
+    private void tell(TellBackup news) throws InterruptedException {
+        try {
+            var _ = admin.request(news, Optional.empty()).toCompletableFuture().get();
+        } catch (ExecutionException e) {
+            LOG.info("cannot record the backup result for {}: {}", news.vm(), e.toString());
+        }
+    }
+}

@@ -1,0 +1,109 @@
+package dev.belay.feature.backup;
+
+import dev.belay.admin.Admin.Outcome;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.qemu.host.StepNews;
+import dev.belay.replica.GuestDoor;
+import dev.belay.server.GuestStreams;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
+import java.util.function.Supplier;
+import org.apache.pekko.Done;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.stream.KillSwitches;
+import org.apache.pekko.stream.UniqueKillSwitch;
+import org.apache.pekko.stream.javadsl.Keep;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.apache.pekko.stream.javadsl.Source;
+import org.apache.pekko.util.ByteString;
+
+/**
+ * Freezes a guest's file systems while a backup takes its moment, so that nothing in them has to be
+ * mended when it is restored. The guest may run on another server than the one that saves its
+ * disks. If they cannot be frozen, the backup goes on without that, and says so.
+ *
+ * @param doors opens one of a guest's doors
+ */
+record FileSystemFreeze(
+        BiFunction<VmState.Present, GuestDoor, CompletionStage<Outcome<GuestStreams>>> doors,
+        ActorSystem<?> system) {
+    /** The guest's server gives up then, too. */
+    private static final Duration BEGINS_WITHIN = Duration.ofSeconds(4);
+
+    /**
+     * What keeps the file systems frozen.
+     *
+     * @param over done when they are not any more
+     */
+    private record Held(UniqueKillSwitch end, CompletionStage<Done> over) {}
+
+    /**
+     * @param backup returns when its moment is taken
+     */
+    CompletionStage<Outcome<GuestStreams>> around(
+            VmState.Present vm, Supplier<CompletionStage<Outcome<GuestStreams>>> backup) {
+        if (!vm.vm().spec().guestAgent()) {
+            return backup.get();
+        }
+        if (!(vm instanceof VmState.Running)) {
+            return warned(backup.get(), "the VM is in lockstep or still syncing");
+        }
+        return doors.apply(vm, GuestDoor.FILES)
+                .toCompletableFuture()
+                .copy()
+                .orTimeout(BEGINS_WITHIN.toMillis(), TimeUnit.MILLISECONDS)
+                .exceptionally(_ ->
+                        new Outcome.Refused<>(
+                                Reason.CONFLICT, "the guest agent did not respond in time"))
+                .thenCompose(opened ->
+                        switch (opened) {
+                            case Outcome.Done<GuestStreams>(var files) -> during(files, backup);
+                            case Outcome.Refused<GuestStreams>(_, var why) ->
+                                    warned(backup.get(), why);
+                        });
+    }
+
+    /** The guest's server thaws them as soon as nobody listens any more, and after some seconds. */
+    private CompletionStage<Outcome<GuestStreams>> during(
+            GuestStreams files, Supplier<CompletionStage<Outcome<GuestStreams>>> backup) {
+        var both =
+                files.listening()
+                        .viaMat(KillSwitches.single(), Keep.right())
+                        .toMat(Sink.ignore(), Keep.both())
+                        .run(system);
+        var held = new Held(both.first(), both.second());
+        return backup.get()
+                .thenApply(begun ->
+                        held.over().toCompletableFuture().isDone()
+                                ? warned(begun, "the backup took too long to start")
+                                : begun)
+                .whenComplete((_, _) -> held.end().shutdown());
+    }
+
+    private static CompletionStage<Outcome<GuestStreams>> warned(
+            CompletionStage<Outcome<GuestStreams>> begins, String why) {
+        return begins.thenApply(begun -> warned(begun, why));
+    }
+
+    private static Outcome<GuestStreams> warned(Outcome<GuestStreams> begun, String why) {
+        return withWarning(
+                begun,
+                "the guest's file systems were not frozen, so the backup is only crash-consistent: "
+                        + why);
+    }
+
+    /** Puts a warning before the backup's other lines. */
+    static Outcome<GuestStreams> withWarning(Outcome<GuestStreams> begun, String warning) {
+        if (!(begun instanceof Outcome.Done<GuestStreams>(var news))) {
+            return begun;
+        }
+
+        var line = ByteString.fromArray(StepNews.line(Map.of("done", false, "warning", warning)));
+        return new Outcome.Done<>(
+                new GuestStreams(Source.single(line).concat(news.fromGuest()), news.toGuest()));
+    }
+}

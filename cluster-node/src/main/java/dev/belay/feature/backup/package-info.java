@@ -1,0 +1,5 @@
+/** Manual and scheduled backups. */
+@NullMarked
+package dev.belay.feature.backup;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,134 @@
+package dev.belay.feature.drill;
+
+import dev.belay.admin.Admin;
+import dev.belay.admin.Admin.Outcome;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.drill.plan.DrillPlan;
+import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
+import dev.belay.decision.drill.plan.DrillPlanInput;
+import dev.belay.http.Answers;
+import dev.belay.http.Caller;
+import dev.belay.http.Carrier;
+import dev.belay.http.Problem;
+import dev.belay.http.Problem.Code;
+import dev.belay.http.Query;
+import dev.belay.http.RequestBody;
+import dev.belay.model.ServerName;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.apache.pekko.http.javadsl.model.HttpEntity;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+
+/** {@code /drills}: those that Belay begins by itself, and how the last ones went. */
+public final class DrillPlanResource {
+    private static final String PATH = "/api/v1/drills";
+    public static final String TIME = "([01]?[0-9]|2[0-3]):[0-5][0-9]";
+    public static final int MOST_ZONE = 60;
+
+    private final Admin admin;
+    private final Carrier carrier;
+
+    /**
+     * What the API shows.
+     *
+     * @param at the time of day; null: there are none
+     */
+    public record DrillPlanView(
+            Optional<String> at,
+            Optional<String> zone,
+            Optional<Boolean> switchOff,
+            List<PastDrill> last) {
+        /**
+         * @param caller who may ask for some VMs only, and then is not told what names others
+         */
+        static DrillPlanView of(DrillPlan plan, Caller caller) {
+            return new DrillPlanView(
+                    plan.monthly().map(time -> "%02d:%02d".formatted(time.hour(), time.minute())),
+                    plan.monthly().map(TimeOfDay::zone),
+                    plan.monthly().map(TimeOfDay::mayBeOff),
+                    plan.last().stream()
+                            .sorted(Comparator.comparing(held -> held.server().value()))
+                            .map(held ->
+                                    new PastDrill(
+                                            held.server(),
+                                            held.at(),
+                                            held.course(),
+                                            caller.may().isForAllVms() ? held.result() : ""))
+                            .toList());
+        }
+    }
+
+    /** The last drill of a server. */
+    public record PastDrill(
+            ServerName server, Instant at, DrillPlan.Course course, String result) {}
+
+    public DrillPlanResource(Admin admin, Duration patience) {
+        this.admin = admin;
+        this.carrier = new Carrier(patience);
+    }
+
+    public CompletionStage<HttpResponse> show(HttpRequest request) {
+        Query.of(request);
+        return CompletableFuture.completedFuture(
+                Answers.json(
+                        200,
+                        DrillPlanView.of(admin.drillPlan(), Caller.of(request)),
+                        Answers.current(admin.isCurrent())));
+    }
+
+    public CompletionStage<HttpResponse> plan(HttpRequest request) {
+        Query.of(request);
+        var time =
+                RequestBody.read(
+                        (HttpEntity.Strict) request.entity(),
+                        "at and zone",
+                        fields -> {
+                            var form = "a time of day like 03:00";
+                            var at =
+                                    fields.required(
+                                            "at",
+                                            fields.text(
+                                                    "at",
+                                                    MOST_ZONE,
+                                                    form,
+                                                    text -> text.matches(TIME)),
+                                            form);
+                            return new TimeOfDay(
+                                    at.isEmpty() ? 0 : Integer.parseInt(at.split(":", -1)[0]),
+                                    at.isEmpty() ? 0 : Integer.parseInt(at.split(":", -1)[1]),
+                                    fields.text("zone", MOST_ZONE).orElse("UTC"),
+                                    fields.flag("switchOff", false));
+                        });
+        return carry(request, "schedule monthly drills", Optional.of(time));
+    }
+
+    public CompletionStage<HttpResponse> end(HttpRequest request) {
+        Query.of(request);
+        return carry(request, "cancel monthly drills", Optional.empty());
+    }
+
+    private CompletionStage<HttpResponse> carry(
+            HttpRequest request, String what, Optional<TimeOfDay> monthly) {
+        var caller = Caller.of(request);
+        var wish = new DrillPlanInput.PlanDrills(monthly);
+        return carrier.carry(
+                        new Carrier.Wish(
+                                what, PATH, "Retrying is safe: the request is idempotent", true),
+                        admin.request(wish, Optional.of(caller.asks(wish))),
+                        DrillPlanResource::refused)
+                .thenApply(plan -> Answers.json(200, DrillPlanView.of(plan, caller)));
+    }
+
+    private static Problem refused(Outcome.Refused<DrillPlan> refused) {
+        return new Problem(
+                refused.reason() == Reason.UNSUPPORTED ? Code.UNSUPPORTED : Code.CONFLICT,
+                Carrier.sentence(refused.message()),
+                "Nothing was changed. The time zone must be UTC or a name like Europe/Berlin.");
+    }
+}

@@ -1,0 +1,221 @@
+package dev.belay.feature.drill;
+
+import dev.belay.admin.Admin;
+import dev.belay.admin.Admin.Outcome;
+import dev.belay.cluster.NodeDirectory;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.drill.Drill;
+import dev.belay.decision.status.Forecast;
+import dev.belay.decision.status.ObservedCluster;
+import dev.belay.decision.status.ObservedNode;
+import dev.belay.decision.status.WhatIf;
+import dev.belay.feature.status.ClusterObserver;
+import dev.belay.model.ServerName;
+import dev.belay.os.PeriodicTask;
+import dev.belay.server.DrillActor;
+import dev.belay.server.DrillActor.Consent;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import java.util.function.IntFunction;
+import java.util.function.Predicate;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Begins drills, and watches what becomes of them. If this node dies meanwhile, only the comparison
+ * is lost: the cut ends by itself, and the journal has the failovers.
+ */
+public final class DrillRunner implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(DrillRunner.class);
+
+    /** The cluster's first version whose servers can be cut off. */
+    public static final int SINCE = 2;
+
+    /** A node that was cut off often ends, and needs so long at most to join anew. */
+    private static final Duration BACK_WITHIN = Duration.ofMinutes(3);
+
+    /** Asks that part of a server which cuts it off. */
+    public interface Servers {
+        CompletionStage<Consent> ask(
+                ServerName server, Function<ActorRef<Consent>, DrillActor.Message> question);
+
+        void tell(ServerName server, DrillActor.Message order);
+    }
+
+    private final Admin admin;
+    private final NodeDirectory directory;
+    private final Servers servers;
+    private final Predicate<ServerName> hasFenceAgent;
+    private final IntFunction<Optional<String>> isTooOld;
+    private final Clock clock;
+    private final Map<ServerName, Watched> last = new ConcurrentHashMap<>();
+    private final PeriodicTask looks = new PeriodicTask("drills", "monitor drills", this::look);
+    private boolean isWatching;
+
+    /**
+     * @param began by {@link System#nanoTime}
+     */
+    private record Watched(Drill drill, long began) {
+        private boolean isAfter(Duration time) {
+            return System.nanoTime() - began > time.toNanos();
+        }
+    }
+
+    /**
+     * @param isTooOld tells why the cluster's version is below this one
+     */
+    public DrillRunner(
+            Admin admin,
+            NodeDirectory directory,
+            Servers servers,
+            Predicate<ServerName> hasFenceAgent,
+            IntFunction<Optional<String>> isTooOld,
+            Clock clock) {
+        this.admin = admin;
+        this.directory = directory;
+        this.servers = servers;
+        this.hasFenceAgent = hasFenceAgent;
+        this.isTooOld = isTooOld;
+        this.clock = clock;
+    }
+
+    public Optional<Drill> last(ServerName server) {
+        return Optional.ofNullable(last.get(server)).map(Watched::drill);
+    }
+
+    /** The drills that this node has watched to their end. */
+    List<Drill> over() {
+        return last.values().stream()
+                .map(Watched::drill)
+                .filter(drill -> drill.stage().isOver())
+                .toList();
+    }
+
+    /**
+     * @param mayBeOff whether its fence agent may switch the server off for real
+     */
+    public CompletionStage<Outcome<Drill>> begin(ServerName server, boolean mayBeOff) {
+        var refusal = refusal(server, mayBeOff);
+        CompletionStage<Optional<String>> agreed =
+                refusal.isPresent() ? CompletableFuture.completedFuture(refusal) : agreed(server);
+        return agreed
+                // Something may have happened while they were asked.
+                .thenApply(no -> no.or(() -> refusal(server, mayBeOff)))
+                .thenApply(no ->
+                        no.<Outcome<Drill>>map(why -> new Outcome.Refused<>(Reason.CONFLICT, why))
+                                .orElseGet(() -> new Outcome.Done<>(cutOff(server))));
+    }
+
+    /** Why this server cannot be cut off now, as far as this node knows; empty: it can. */
+    Optional<String> refusal(ServerName server, boolean mayBeOff) {
+        if (server.equals(directory.self())) {
+            return Optional.of(
+                    "%s is isolated during its own drill and cannot monitor it. Start the drill from another node"
+                            .formatted(server));
+        }
+        return isTooOld.apply(SINCE)
+                .or(() -> {
+                    var seen = ClusterObserver.by(admin);
+                    return Drill.refusal(node(server, seen), seen, forecast(server, seen));
+                })
+                .or(() ->
+                        mayBeOff || !hasFenceAgent.test(server)
+                                ? Optional.empty()
+                                : Optional.of(
+                                        "The fence agent may actually power off %1$s, and you would have to power it back on. To proceed anyway: belay drill %1$s --switch-off"
+                                                .formatted(server)));
+    }
+
+    private Forecast forecast(ServerName server, ObservedCluster seen) {
+        return WhatIf.dies(node(server, seen), seen, clock.instant());
+    }
+
+    private static ObservedNode node(ServerName server, ObservedCluster seen) {
+        return seen.nodes().stream()
+                .filter(node -> node.name().equals(server))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    /**
+     * Has the server get ready, and then asks all others, in this order (see {@link DrillActor}).
+     * One that never joined has no drill, and one that is lost has forbidden this one.
+     */
+    private CompletionStage<Optional<String>> agreed(ServerName server) {
+        var agreed = consent(server, DrillActor.GetReady::new);
+        for (var other : admin.nodes()) {
+            if (other.role().equals("server")
+                    && other.reachable()
+                    && !other.name().equals(server)) {
+                agreed =
+                        agreed.thenCompose(no ->
+                                no.isPresent()
+                                        ? CompletableFuture.completedFuture(no)
+                                        : consent(other.name(), DrillActor.AskFree::new));
+            }
+        }
+        return agreed;
+    }
+
+    private CompletionStage<Optional<String>> consent(
+            ServerName server, Function<ActorRef<Consent>, DrillActor.Message> question) {
+        return servers.ask(server, question)
+                .thenApply(Consent::refusal)
+                .exceptionally(_ -> Optional.of(server + " is not responding"));
+    }
+
+    private Drill cutOff(ServerName server) {
+        var seen = ClusterObserver.by(admin);
+        var drill = Drill.begin(forecast(server, seen), seen.vms(), clock.instant());
+        LOG.warn("drill started: isolating {}", server);
+        servers.tell(server, new DrillActor.CutOff());
+        last.put(server, new Watched(drill, System.nanoTime()));
+        watch();
+        return drill;
+    }
+
+    private synchronized void watch() {
+        if (!isWatching) {
+            isWatching = true;
+            looks.start();
+        }
+    }
+
+    private void look() {
+        last.replaceAll((server, watched) -> {
+            if (watched.drill().stage().isOver()) {
+                return watched;
+            }
+            var drill =
+                    watched.drill()
+                            .look(
+                                    ClusterObserver.by(admin),
+                                    watched.isAfter(DrillActor.LENGTH),
+                                    watched.isAfter(DrillActor.LENGTH.plus(BACK_WITHIN)));
+            if (drill.stage() != watched.drill().stage()) {
+                LOG.info("drill on {}: {}", server, drill.sentence());
+            }
+            return new Watched(drill, watched.began());
+        });
+    }
+
+    @Override
+    public void close() {
+        looks.close();
+    }
+
+    public List<ServerName> inProgress() {
+        return last.entrySet().stream()
+                .filter(entry -> !entry.getValue().drill().stage().isOver())
+                .map(Map.Entry::getKey)
+                .toList();
+    }
+}

@@ -1,0 +1,144 @@
+package dev.belay.feature.encryption;
+
+import dev.belay.cluster.ClusterModel;
+import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.NodeDirectory.Node;
+import dev.belay.decision.access.Asked;
+import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.encryption.EncryptionInput;
+import dev.belay.decision.membership.MemberList.Member;
+import dev.belay.entity.ClusterEntity;
+import dev.belay.entity.EncryptionEntity;
+import dev.belay.entity.Reply;
+import dev.belay.model.ServerName;
+import dev.belay.os.PeriodicTask;
+import dev.belay.persistence.raft.RaftJournal;
+import dev.belay.tunnel.Tunnel;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.stream.Collectors;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sees each second what the journal says of encryption, lets this node's tunnel follow, and tells
+ * the others how far it is.
+ */
+public final class EncryptionSync {
+    private static final Logger LOG = LoggerFactory.getLogger(EncryptionSync.class);
+    private static final Duration ANSWER = Duration.ofSeconds(3);
+
+    /** The cluster's version from which on its nodes understand this. */
+    public static final int SINCE = 2;
+
+    private final ActorSystem<?> system;
+    private final NodeDirectory directory;
+    private final ClusterModel model;
+    private final RaftJournal journal;
+    private final Tunnel tunnel;
+    private final RemovedPeers farewells = new RemovedPeers(); // Of the looks' thread only.
+    private final PeriodicTask looks;
+
+    public EncryptionSync(
+            ActorSystem<?> system,
+            NodeDirectory directory,
+            ClusterModel model,
+            RaftJournal journal,
+            Tunnel tunnel) {
+        this.system = system;
+        this.directory = directory;
+        this.model = model;
+        this.journal = journal;
+        this.tunnel = tunnel;
+        this.looks =
+                new PeriodicTask("encryption-keeper", "apply the encryption settings", this::look);
+    }
+
+    public PeriodicTask looks() {
+        return looks;
+    }
+
+    private void look() throws InterruptedException {
+        var known = model.encryption();
+        var self = directory.self();
+        var nodes = nodes(self);
+        if (journal.version() < SINCE) {
+            return;
+        }
+        if (known.changes() == 0) {
+            // Nobody pays for what nobody has asked for.
+            if (tunnel.begins()) {
+                say(new EncryptionInput.Begin());
+            }
+            return;
+        }
+        var others =
+                nodes.stream()
+                        .filter(node -> !node.equals(self))
+                        .collect(Collectors.toCollection(HashSet::new));
+        boolean allRead = others.stream().allMatch(model::isReachable);
+        others.addAll(farewells.look(tunnel.removed(known, nodes), this::voters));
+        tunnel.follow(self, known, others, allRead);
+        var told = tunnel.told(self, others.size(), known.wanted());
+        if (told.isPresent() && !known.of(self).equals(told)) {
+            say(new EncryptionInput.Tell(told.get()));
+        } else if (journal.isLeader()
+                && known.wanted()
+                && !known.closed()
+                && known.isSpokenBy(nodes)) {
+            say(new EncryptionInput.Close(nodes));
+        }
+    }
+
+    /** A node that was removed may still lead the journal, and has to reach who joined since. */
+    private List<ServerName> nodes(ServerName self) {
+        var roster = model.roster();
+        return roster.isFounded() && roster.node(self).isEmpty()
+                ? roster.nodes().stream().map(Member::name).toList()
+                : directory.nodes().stream().map(Node::name).toList();
+    }
+
+    private Optional<Set<String>> voters() {
+        try {
+            return Optional.of(
+                    journal.voting()
+                            .toCompletableFuture()
+                            .get(ANSWER.toMillis(), TimeUnit.MILLISECONDS));
+        } catch (ExecutionException | TimeoutException _) {
+            return Optional.empty();
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            return Optional.empty();
+        }
+    }
+
+    private void say(EncryptionInput input) throws InterruptedException {
+        try {
+            var reply =
+                    ask(system, input, Optional.empty())
+                            .toCompletableFuture()
+                            .get(ANSWER.toMillis(), TimeUnit.MILLISECONDS);
+            if (reply instanceof Reply.Refused<Encryption> refused) {
+                LOG.error("cannot encrypt this node's cluster traffic: {}", refused.message());
+            }
+        } catch (ExecutionException | TimeoutException e) {
+            LOG.debug("cannot publish this node's key yet: {}", e.toString());
+        }
+    }
+
+    public static CompletionStage<Reply<Encryption>> ask(
+            ActorSystem<?> system, EncryptionInput input, Optional<Asked> by) {
+        return ClusterSharding.get(system)
+                .entityRefFor(ClusterEntity.KEY, EncryptionEntity.ID)
+                .ask(replyTo -> new EncryptionEntity.Say(input, by, replyTo), ANSWER);
+    }
+}

@@ -1,0 +1,251 @@
+package dev.belay.feature.image;
+
+import dev.belay.admin.Admin;
+import dev.belay.admin.Admin.Outcome;
+import dev.belay.decision.image.ImageInput;
+import dev.belay.decision.image.Images;
+import dev.belay.feature.backup.BackupResource;
+import dev.belay.http.Answers;
+import dev.belay.http.Caller;
+import dev.belay.http.Carrier;
+import dev.belay.http.Problem;
+import dev.belay.http.Problem.Code;
+import dev.belay.http.ProblemException;
+import dev.belay.http.Query;
+import dev.belay.model.ClusterImage;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.apache.pekko.http.javadsl.model.HttpEntities;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+
+/** {@code /images}: what disks begin as and CD drives have, the same on all servers. */
+public final class ImageResource {
+    private static final String PATH = "/api/v1/images";
+    private static final String EXISTING = "List images: belay image list, or GET " + PATH;
+
+    private final Admin admin;
+    private final Carrier carrier;
+
+    /**
+     * What the API shows of one.
+     *
+     * @param bytes so much room it takes on each server
+     * @param servers those that have it whole, of those that answer
+     * @param vms those whose specifications name it, as far as the caller may see them
+     */
+    public record ImageView(
+            String name,
+            boolean medium,
+            int sizeMiB,
+            long bytes,
+            String sha256,
+            List<ServerName> servers,
+            List<LackingServer> lacking,
+            List<VmName> vms) {}
+
+    /**
+     * A server that answers and does not have the image whole.
+     *
+     * @param why for people
+     */
+    public record LackingServer(ServerName server, String why) {}
+
+    public ImageResource(Admin admin, Duration patience) {
+        this.admin = admin;
+        this.carrier = new Carrier(patience);
+    }
+
+    public CompletionStage<HttpResponse> list(HttpRequest request) {
+        Query.of(request);
+        var caller = Caller.of(request);
+        return carrier.within(admin.imageCopies())
+                .thenApply(copies ->
+                        Answers.json(
+                                200,
+                                admin.images().all().stream()
+                                        .map(image -> view(image, copies, caller::mayAskFor))
+                                        .toList(),
+                                Answers.current(admin.isCurrent())));
+    }
+
+    private ImageView view(
+            ClusterImage image,
+            Map<ServerName, Map<String, String>> copies,
+            Predicate<VmName> isSeen) {
+        var servers =
+                copies.keySet().stream().sorted(Comparator.comparing(ServerName::value)).toList();
+        return new ImageView(
+                image.name(),
+                image.medium(),
+                image.sizeMiB(),
+                image.bytes(),
+                image.sum(),
+                servers.stream().filter(server -> why(copies, server, image).isEmpty()).toList(),
+                servers.stream()
+                        .filter(server -> !why(copies, server, image).isEmpty())
+                        .map(server -> new LackingServer(server, why(copies, server, image)))
+                        .toList(),
+                users(image).stream().filter(isSeen).toList());
+    }
+
+    private static String why(
+            Map<ServerName, Map<String, String>> copies, ServerName server, ClusterImage image) {
+        return copies.getOrDefault(server, Map.of())
+                .getOrDefault(image.reference(), "not transferred yet");
+    }
+
+    private List<VmName> users(ClusterImage image) {
+        return admin.vms().stream()
+                .map(vm -> vm.vm().spec())
+                .filter(spec -> spec.files().anyMatch(image.reference()::equals))
+                .map(VmSpec::name)
+                .toList();
+    }
+
+    public CompletionStage<HttpResponse> add(String name, HttpRequest request) {
+        var file =
+                Query.of(request, "from")
+                        .text("from")
+                        .filter(path -> path.startsWith("/"))
+                        .orElseThrow(() ->
+                                new ProblemException(
+                                        Code.INVALID_PARAMETER,
+                                        "Parameter 'from' must be the absolute path of a file on the server that receives the request. Nothing was changed.",
+                                        "For example: ?from=/srv/debian.qcow2"));
+        if (!ClusterImage.NAME.matcher(name).matches()) {
+            throw new ProblemException(
+                    Code.INVALID_PARAMETER,
+                    "Invalid image name '%s': use 1 to 60 letters, digits, '.', '_' or '-', starting with a letter or digit. Nothing was changed."
+                            .formatted(Query.shown(name)),
+                    "Choose another name: belay image add <file> --as <name>");
+        }
+        var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
+        return refuseIfThere(name)
+                .thenCompose(_ -> carrier.within(admin.addImage(name, file, by)))
+                .thenApply(begun ->
+                        Carrier.done(
+                                begun,
+                                refused ->
+                                        new Problem(
+                                                Code.CONFLICT,
+                                                Carrier.sentence(refused.message())
+                                                        + " Nothing was changed.",
+                                                "Fix the problem and try again.")))
+                .thenApply(news ->
+                        HttpResponse.create()
+                                .withEntity(
+                                        HttpEntities.createChunked(
+                                                BackupResource.LINES, news.listening())));
+    }
+
+    /** An image that no server has any more can be brought back, with the same bytes. */
+    private CompletionStage<Boolean> refuseIfThere(String name) {
+        var known = admin.images().find(name);
+        return known.isEmpty()
+                ? CompletableFuture.completedFuture(false)
+                : carrier.within(admin.imageCopies())
+                        .thenApply(copies -> {
+                            if (copies.keySet().stream()
+                                    .anyMatch(
+                                            server -> why(copies, server, known.get()).isEmpty())) {
+                                throw new ProblemException(
+                                        Code.CONFLICT,
+                                        "Image '%s' already exists. Nothing was changed."
+                                                .formatted(name),
+                                        "Choose another name, or remove the existing image first: belay image remove "
+                                                + name);
+                            }
+                            return true;
+                        });
+    }
+
+    /**
+     * Somebody may just be making a VM of it, of which this node has not heard. Servers keep the
+     * file for a while, and for as long as that VM names it.
+     */
+    public CompletionStage<HttpResponse> remove(String name, HttpRequest request) {
+        Query.of(request);
+        if (!admin.isCurrent()) {
+            throw new ProblemException(
+                    Code.NOT_READY,
+                    "Cannot check whether the image is in use, because this node's VM list may be out of date. Nothing was changed.",
+                    "Try again in a few seconds, or use another node.");
+        }
+        var image = admin.images().find(name).orElseThrow(() -> notFound(name));
+        var users = users(image);
+        if (!users.isEmpty()) {
+            throw inUse(name, users);
+        }
+        var by = Caller.of(request);
+        var wish = new ImageInput.RemoveImage(name);
+        return carrier.carry(
+                        new Carrier.Wish(
+                                "remove image " + name,
+                                PATH,
+                                "Retrying is safe: if the image was removed, the retry fails with 'image-not-found'",
+                                true),
+                        admin.request(wish, by.asks(wish)),
+                        refused -> refused(name, refused))
+                .thenCompose(_ -> removed(image, by));
+    }
+
+    /** Takes the removal back if another node has made a VM of the image meanwhile. */
+    private CompletionStage<HttpResponse> removed(ClusterImage image, Caller by) {
+        var name = image.name();
+        var users = users(image);
+        if (users.isEmpty()) {
+            return CompletableFuture.completedFuture(Answers.json(200, Map.of("name", name)));
+        }
+        var wish = new ImageInput.AddImage(image);
+        return carrier.carry(
+                        new Carrier.Wish(
+                                "restore image " + name,
+                                PATH,
+                                "Retrying is safe: the image is kept as long as a VM uses it",
+                                true),
+                        admin.request(wish, by.asks(wish)),
+                        refused -> refused(name, refused))
+                .thenCompose(_ -> CompletableFuture.failedFuture(inUse(name, users)));
+    }
+
+    private static ProblemException inUse(String name, List<VmName> users) {
+        return new ProblemException(
+                Code.CONFLICT,
+                "Image '%s' is in use by %s %s. Nothing was changed."
+                        .formatted(
+                                name,
+                                users.size() == 1 ? "VM" : "VMs",
+                                users.stream()
+                                        .map(VmName::value)
+                                        .collect(Collectors.joining(", "))),
+                "Eject the image (belay vm eject), or delete the VMs that use it. A mirrored disk no longer needs its image once it holds data: replace image with sizeMiB in the specification (belay vm change -f).");
+    }
+
+    private static Problem refused(String name, Outcome.Refused<Images> refused) {
+        return switch (refused.reason()) {
+            case NOT_FOUND -> notFound(name).problem();
+            case EXISTS, CONFLICT, UNSUPPORTED ->
+                    new Problem(
+                            Code.CONFLICT,
+                            Carrier.sentence(refused.message()) + " Nothing was changed.",
+                            EXISTING);
+        };
+    }
+
+    private static ProblemException notFound(String name) {
+        return new ProblemException(
+                Code.IMAGE_NOT_FOUND,
+                "Image '%s' not found. Nothing was changed.".formatted(Query.shown(name)),
+                EXISTING);
+    }
+}

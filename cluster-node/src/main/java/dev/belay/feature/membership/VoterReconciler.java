@@ -1,0 +1,77 @@
+package dev.belay.feature.membership;
+
+import dev.belay.cluster.ClusterModel;
+import dev.belay.config.HostAddress;
+import dev.belay.decision.membership.MemberList.Member;
+import dev.belay.entity.RosterEntity;
+import dev.belay.os.PeriodicTask;
+import dev.belay.persistence.raft.RaftJournal;
+import java.time.Duration;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.stream.Collectors;
+
+/**
+ * While this node leads the journal, compares each second who shall vote, by the list of nodes,
+ * with who does, and lets Raft take one step. Whoever leads next goes on from what there is then.
+ */
+public final class VoterReconciler {
+    /** Longer than the journal gives a step. */
+    private static final Duration STEP = Duration.ofSeconds(20);
+
+    private final ClusterModel model;
+    private final RaftJournal journal;
+    private final int port;
+    private final PeriodicTask looks;
+
+    /**
+     * @param port that of all voters' Raft peers
+     */
+    public VoterReconciler(ClusterModel model, RaftJournal journal, int port) {
+        this.model = model;
+        this.journal = journal;
+        this.port = port;
+        this.looks = new PeriodicTask("voter-keeper", "update the voting nodes", this::look);
+    }
+
+    /** What it does each second. */
+    public PeriodicTask looks() {
+        return looks;
+    }
+
+    private void look() throws InterruptedException {
+        long read = model.newest(RosterEntity.PERSISTENCE_ID);
+        var roster = model.roster();
+        if (!journal.isLeader() || !roster.isFounded()) {
+            return;
+        }
+        var shall =
+                roster.nodes().stream()
+                        .filter(Member::votes)
+                        .collect(
+                                Collectors.toMap(
+                                        Member::vote,
+                                        node ->
+                                                HostAddress.beforePort(node.address())
+                                                        + ":"
+                                                        + port));
+        if (journal.hasVoters(shall.keySet())) {
+            return;
+        }
+        try {
+            // This node's copy may lag, and voters must not be those of an old list.
+            long newest =
+                    journal.highest(RosterEntity.PERSISTENCE_ID)
+                            .toCompletableFuture()
+                            .get(STEP.toMillis(), TimeUnit.MILLISECONDS);
+            if (newest == read) {
+                journal.changeVoters(shall)
+                        .toCompletableFuture()
+                        .get(STEP.toMillis(), TimeUnit.MILLISECONDS);
+            }
+        } catch (ExecutionException | TimeoutException e) {
+            throw new IllegalStateException("Voter change failed", e);
+        }
+    }
+}

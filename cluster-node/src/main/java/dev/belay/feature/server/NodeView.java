@@ -1,0 +1,219 @@
+package dev.belay.feature.server;
+
+import dev.belay.admin.Admin.NodeInfo;
+import dev.belay.decision.Component;
+import dev.belay.decision.Component.Health;
+import dev.belay.decision.Qemu;
+import dev.belay.decision.cluster.Disarming;
+import dev.belay.decision.cluster.Votes;
+import dev.belay.decision.server.ServerExplanation;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.server.ServerState.Doubted;
+import dev.belay.decision.server.ServerState.Fenced;
+import dev.belay.decision.server.ServerState.Fencing;
+import dev.belay.decision.server.ServerState.Known;
+import dev.belay.decision.server.ServerState.Live;
+import dev.belay.decision.server.ServerState.Server;
+import dev.belay.decision.server.ServerState.Unknown;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * One node as the API shows it. What only servers have is null for a witness.
+ *
+ * @param incarnation null when it was never admitted
+ * @param qemu its version; null while it is not told
+ * @param machine the versioned machine type that a VM gets which starts there
+ * @param lockstep whether VMs may run in lockstep with it
+ * @param vms those that it runs
+ * @param secondaries those whose second copy it has, or is getting
+ * @param clockAheadSeconds how far its clock is ahead of that of the node that answers; null when
+ *     hardly at all
+ * @param health that of its sickest part; null when none is known to be sick
+ * @param components how its parts are, as far as it has told
+ * @param openToAll whether its API answers anybody who reaches it; null while it is not told
+ * @param cutOffFrom nodes that it does not hear, or that do not hear it, though others hear both
+ * @param needed whether all VMs stand still without it, as too few other voters answer
+ */
+public record NodeView(
+        ServerName name,
+        String role,
+        String state,
+        boolean reachable,
+        String address,
+        String api,
+        boolean voter,
+        Optional<Long> incarnation,
+        Optional<Integer> memoryMiB,
+        Optional<Integer> reservedMiB,
+        Optional<Integer> freeMiB,
+        Optional<String> qemu,
+        Optional<String> machine,
+        Optional<Boolean> lockstep,
+        List<VmName> vms,
+        List<VmName> secondaries,
+        Optional<MaintenanceView> maintenance,
+        String explanation,
+        Optional<Long> clockAheadSeconds,
+        Optional<Health> health,
+        List<Component> components,
+        Optional<Boolean> openToAll,
+        List<ServerName> cutOffFrom,
+        boolean needed) {
+
+    static NodeView of(
+            NodeInfo node,
+            List<VmName> secondaries,
+            Optional<MaintenanceView> maintenance,
+            Optional<Disarming> disarming,
+            Votes votes) {
+        var server =
+                node.server()
+                        .flatMap(state ->
+                                state instanceof Known known
+                                        ? Optional.of(known.server())
+                                        : Optional.empty());
+        var live = node.server().flatMap(ServerState::live);
+        var qemu = live.flatMap(Live::qemu);
+        var components = live.map(Live::components).orElse(List.of());
+        return new NodeView(
+                node.name(),
+                node.role(),
+                node.state(),
+                node.reachable(),
+                node.address(),
+                node.api(),
+                node.voter(),
+                server.map(s -> s.incarnation().value()),
+                server.map(Server::memoryMiB),
+                live.map(Live::reservedMiB),
+                live.map(Live::freeMiB),
+                qemu.map(Qemu::version),
+                qemu.map(Qemu::machine),
+                qemu.map(told -> told.unproven().isEmpty()),
+                node.vms(),
+                secondaries,
+                maintenance,
+                standing(node, disarming)
+                        + cut(node)
+                        + clock(node)
+                        + votes.without(node.name()).map(why -> " " + why).orElse("")
+                        + fenceAgent(node)
+                        + maintenance.map(m -> " " + m.inWords(node.name())).orElse(""),
+                node.clockAhead().map(ahead -> Math.round(ahead.toMillis() / 1000.0)),
+                sick(components).map(Component::health).max(Comparator.naturalOrder()),
+                components,
+                node.openToAll(),
+                node.cutOffFrom(),
+                !votes.canSpare(node.name()));
+    }
+
+    private static String cut(NodeInfo node) {
+        return node.cutOffFrom().isEmpty()
+                ? ""
+                : " It has no connection to %s, although other nodes can reach both sides. Check the network between them."
+                        .formatted(
+                                node.cutOffFrom().stream()
+                                        .map(ServerName::value)
+                                        .collect(Collectors.joining(", ")));
+    }
+
+    private static String clock(NodeInfo node) {
+        return node.clockAhead()
+                .map(ahead ->
+                        " Its clock is %d s %s the node you are connected to. Synchronize the clocks with NTP."
+                                .formatted(
+                                        Math.round(ahead.abs().toMillis() / 1000.0),
+                                        ahead.isNegative() ? "behind" : "ahead of"))
+                .orElse("");
+    }
+
+    private static String fenceAgent(NodeInfo node) {
+        return node.fenceAgentTrouble()
+                .map(why ->
+                        " Its fence agent does not work from the node you are connected to: "
+                                + why
+                                + ".")
+                .orElse("");
+    }
+
+    private static Stream<Component> sick(List<Component> components) {
+        return components.stream().filter(Component::isSick);
+    }
+
+    private static String inWords(List<Component> components) {
+        return sick(components)
+                .map(part -> " " + ServerExplanation.asSentence(ServerExplanation.sick(part)))
+                .collect(Collectors.joining());
+    }
+
+    /** Where it stands and why, without what else there is to say of it. */
+    public static String standing(NodeInfo node, Optional<Disarming> disarming) {
+        if (node.state().equals("absent") && node.role().equals("server")) {
+            return "The server is configured but has never joined the cluster. Start Belay on it.";
+        }
+        if (!node.role().equals("server")) {
+            return node.reachable()
+                    ? "The witness provides a quorum vote and runs no VMs."
+                    : "The witness is not responding. VMs keep running, but if it is down, one more node failure may pause them all.";
+        }
+        return explanation(node, node.server().orElse(new Unknown()), disarming)
+                + node.server()
+                        .filter(state ->
+                                state instanceof Known known && known.losses().quarantined())
+                        .map(_ -> " Also, " + ServerExplanation.quarantined(node.name()) + ".")
+                        .orElse("");
+    }
+
+    private static String explanation(
+            NodeInfo node, ServerState state, Optional<Disarming> disarming) {
+        return switch (state) {
+            case Unknown _ ->
+                    "The server has not been admitted yet. It will be admitted once it connects and the cluster has quorum.";
+            case Live live when node.reachable() ->
+                    "The server is up, with %d of %d MiB reserved for VMs."
+                                    .formatted(live.reservedMiB(), live.server().memoryMiB())
+                            + live.qemu()
+                                    .flatMap(Qemu::unproven)
+                                    .map(why -> " Lockstep is unavailable: " + why + ".")
+                                    .orElse("")
+                            + inWords(live.components());
+            case Live live when live.freeze().isPresent() ->
+                    "The server is not responding. " + ServerExplanation.frozen(node.name()) + ".";
+            case Live _ when node.state().equals("out-of-reach") ->
+                    "The server is not responding to this node. "
+                            + ServerExplanation.outOfReach()
+                            + ".";
+            case Live _ ->
+                    "The server is not responding to this node. "
+                            + disarming
+                                    .map(why ->
+                                            "It has not been fenced because " + why.inWords() + ".")
+                                    .orElse(
+                                            "If it stays unreachable from all nodes, it will be fenced and its VMs will fail over.");
+            case Doubted _ ->
+                    "The server is not responding. If it reconnects before its lease expires, its VMs keep running. Otherwise it will be fenced and its VMs will fail over.";
+            case Fencing fencing ->
+                    "The server is down and its lease is no longer being renewed. Its VMs will fail over as soon as fencing is confirmed."
+                            + fencing.agentFailure()
+                                    .map(why -> " Its fence agent failed: " + why)
+                                    .orElse("");
+            case Fenced fenced -> "The server is fenced: %s.".formatted(proof(fenced));
+        };
+    }
+
+    private static String proof(Fenced fenced) {
+        return switch (fenced.proof().kind()) {
+            case LEASE -> "its lease expired, so no VM is running on it";
+            case AGENT -> "its fence agent powered it off";
+            case REBOOTED -> "it rebooted, which stopped all its VMs";
+            case CLEANED -> "it terminated all its VMs";
+            case PERSON -> "an operator confirmed that it is powered off";
+        };
+    }
+}

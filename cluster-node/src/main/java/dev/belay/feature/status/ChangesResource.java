@@ -1,0 +1,82 @@
+package dev.belay.feature.status;
+
+import dev.belay.admin.Admin;
+import dev.belay.http.Admitted;
+import dev.belay.http.Json;
+import dev.belay.http.Query;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.apache.pekko.http.javadsl.marshalling.Marshaller;
+import org.apache.pekko.http.javadsl.model.HttpEntities;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.MediaTypes;
+import org.apache.pekko.http.javadsl.model.RequestEntity;
+import org.apache.pekko.http.javadsl.server.AllDirectives;
+import org.apache.pekko.http.javadsl.server.Route;
+import org.apache.pekko.stream.javadsl.Source;
+import org.apache.pekko.util.ByteString;
+
+/**
+ * {@code /changes}: tells a page when to look again. Many changes at once are one, and a quiet
+ * stream repeats itself, as a browser hides comments from its page, which could not tell a quiet
+ * cluster from a cut wire.
+ */
+public final class ChangesResource extends AllDirectives {
+    /** Nobody sees more pictures in a second than this leaves. */
+    private static final Duration PACE = Duration.ofMillis(250);
+
+    /** After so many looks without a change it is told again. */
+    private static final int QUIET = 8;
+
+    private static final Marshaller<Source<ByteString, ?>, RequestEntity> STREAM =
+            Marshaller.withFixedContentType(
+                    MediaTypes.TEXT_EVENT_STREAM.toContentType(),
+                    events ->
+                            HttpEntities.createChunked(
+                                    MediaTypes.TEXT_EVENT_STREAM.toContentType(), events));
+
+    private final Admin admin;
+
+    public ChangesResource(Admin admin) {
+        this.admin = admin;
+    }
+
+    public Route stream(HttpRequest request) {
+        Query.of(request);
+        return completeOK(
+                Source.tick(Duration.ZERO, PACE, PACE)
+                        .map(_ -> now())
+                        .statefulMapConcat(() -> {
+                            var told = new Told();
+                            return told::next;
+                        })
+                        .via(Admitted.whileIn(request)),
+                STREAM);
+    }
+
+    private String now() {
+        return "data:%s\n\n"
+                .formatted(
+                        Json.text(
+                                Map.of(
+                                        "changes", admin.changes(),
+                                        "current", admin.isCurrent())));
+    }
+
+    /** What one page heard last. */
+    private static final class Told {
+        private String last = "";
+        private int quiet;
+
+        private List<ByteString> next(String now) {
+            quiet++;
+            if (now.equals(last) && quiet < QUIET) {
+                return List.of();
+            }
+            last = now;
+            quiet = 0;
+            return List.of(ByteString.fromString(now));
+        }
+    }
+}

@@ -1,0 +1,46 @@
+package dev.belay.feature.upgrade;
+
+import dev.belay.cluster.QemuBuilds;
+import dev.belay.installed.InstalledVersions;
+import dev.belay.qemu.host.Waiting;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.function.IntSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Deletes versions of Belay that this machine does not need any more. */
+public final class OldVersionCleanup {
+    private static final Logger LOG = LoggerFactory.getLogger(OldVersionCleanup.class);
+    private static final Duration PAUSE = Duration.ofMinutes(10);
+
+    private OldVersionCleanup() {}
+
+    /**
+     * Looks again and again, as VMs run from the version that started them until they are stopped.
+     *
+     * @param clusterVersion a version that does not speak it is nothing to go back to
+     * @param qemus those of this server, or of a node without VMs
+     */
+    public static void keepDeleting(
+            InstalledVersions installed, IntSupplier clusterVersion, QemuBuilds qemus) {
+        Thread.ofVirtual()
+                .name("old-versions")
+                .start(() -> {
+                    while (Waiting.millis(PAUSE.toMillis())) {
+                        delete(installed, clusterVersion.getAsInt(), qemus);
+                    }
+                });
+    }
+
+    private static void delete(InstalledVersions installed, int clusterVersion, QemuBuilds qemus) {
+        try {
+            var deleted = installed.clear(clusterVersion, qemus::isNeeded);
+            if (!deleted.isEmpty()) {
+                LOG.info("deleted unused Belay versions: {}", deleted);
+            }
+        } catch (IOException | RuntimeException e) {
+            LOG.warn("cannot delete old Belay versions", e);
+        }
+    }
+}

@@ -1,0 +1,46 @@
+package dev.belay.feature.vm;
+
+import dev.belay.http.Caller;
+import dev.belay.model.NicSpec;
+import dev.belay.model.VmSpec;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** What a new VM shares with another one on the same bridge, where both are then reached badly. */
+public final class AddressConflicts {
+    private AddressConflicts() {}
+
+    public static List<String> warnings(VmSpec spec, Stream<VmSpec> others, Caller caller) {
+        return others.filter(other -> !other.name().equals(spec.name()))
+                .flatMap(other ->
+                        nics(spec)
+                                .flatMap(own ->
+                                        nics(other)
+                                                .flatMap(nic -> shared(own, nic))
+                                                .map(what ->
+                                                        "Clients may reach the wrong VM: %s also uses %s. Assign a unique address."
+                                                                .formatted(
+                                                                        caller.shown(other.name()),
+                                                                        what))))
+                .distinct()
+                .toList();
+    }
+
+    private static Stream<String> shared(NicSpec own, NicSpec other) {
+        if (!own.bridge().equals(other.bridge())) {
+            return Stream.of();
+        }
+        return own.address().filter(_ -> own.address().equals(other.address())).stream()
+                .map(address -> "the address " + address);
+    }
+
+    /** Lists the NICs, and the first one again with the address that cloud-init gives it. */
+    private static Stream<NicSpec> nics(VmSpec spec) {
+        return Stream.concat(
+                spec.nics().stream(),
+                spec.nics().stream()
+                        .limit(1)
+                        .map(nic ->
+                                new NicSpec(nic.bridge(), nic.mac(), spec.cloudNetwork().ip())));
+    }
+}

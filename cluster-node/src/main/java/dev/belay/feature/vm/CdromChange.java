@@ -1,0 +1,55 @@
+package dev.belay.feature.vm;
+
+import dev.belay.http.Problem.Code;
+import dev.belay.http.ProblemException;
+import dev.belay.http.RequestBody;
+import dev.belay.input.Fields;
+import dev.belay.model.CdromSpec;
+import dev.belay.model.VmSpec;
+import dev.belay.spec.SpecReader;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import org.apache.pekko.http.javadsl.model.HttpEntity;
+
+/**
+ * What somebody wants in one of a VM's CD drives.
+ *
+ * @param image empty: nothing
+ */
+record CdromChange(String drive, Optional<String> image) {
+    static CdromChange read(String drive, HttpEntity.Strict body) {
+        return RequestBody.read(
+                body,
+                "image",
+                fields ->
+                        new CdromChange(
+                                drive,
+                                Optional.of(
+                                        fields.required(
+                                                "image",
+                                                SpecReader.image(fields, "image"),
+                                                SpecReader.PATH_FORM))));
+    }
+
+    /** The VM with that medium. */
+    VmSpec in(VmSpec vm) {
+        if (vm.cdroms().stream().noneMatch(one -> one.name().equals(drive))) {
+            throw new ProblemException(
+                    Code.INVALID_PARAMETER,
+                    "VM '%s' has no CD drive '%s' (available: %s). Nothing was changed."
+                            .formatted(
+                                    vm.name(),
+                                    Fields.shown(drive),
+                                    vm.cdroms().isEmpty()
+                                            ? "none"
+                                            : vm.cdroms().stream()
+                                                    .map(CdromSpec::name)
+                                                    .collect(Collectors.joining(", "))),
+                    "To add a drive, stop the VM, add the drive to 'cdroms' in its specification, and run belay vm change -f <file>.");
+        }
+        return vm.withCdroms(
+                vm.cdroms().stream()
+                        .map(one -> one.name().equals(drive) ? new CdromSpec(drive, image) : one)
+                        .toList());
+    }
+}

@@ -1,0 +1,122 @@
+package dev.belay.feature.vm;
+
+import dev.belay.http.Problem;
+import dev.belay.http.ProblemException;
+import dev.belay.http.RequestBody;
+import dev.belay.input.Fields;
+import dev.belay.model.DiskSpec;
+import dev.belay.model.Firmware;
+import dev.belay.model.VmSpec;
+import dev.belay.spec.SpecParser;
+import dev.belay.spec.SpecReader;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import org.apache.pekko.http.javadsl.model.HttpEntity;
+
+/**
+ * Single things of a VM's specification that change; the others stay.
+ *
+ * @param disks new sizes in MiB, by the disks' names
+ */
+record SpecPatch(
+        Optional<Integer> cpus,
+        Optional<Integer> memoryMiB,
+        Optional<Integer> priority,
+        Map<String, Integer> disks,
+        Optional<Boolean> secureBoot2023) {
+    private record Size(String disk, int sizeMiB) {}
+
+    static SpecPatch read(HttpEntity.Strict body) {
+        return RequestBody.read(
+                body, "cpus, memoryMiB, priority or disks (name and sizeMiB)", SpecPatch::read);
+    }
+
+    private static SpecPatch read(Fields fields) {
+        var sizes = new HashMap<String, Integer>();
+        fields.list(
+                        "disks",
+                        SpecReader.MOST_DISKS,
+                        element -> fields.object(element).map(SpecPatch::size))
+                .forEach(size -> sizes.put(size.disk(), size.sizeMiB()));
+        return new SpecPatch(
+                number(fields, "cpus", 1, SpecReader.MOST_CPUS),
+                Optional.of(
+                                fields.mebibytes(
+                                        "memoryMiB",
+                                        SpecReader.LEAST_MEMORY_MIB,
+                                        SpecReader.MOST_MEMORY_MIB,
+                                        Optional.of(SpecReader.LEAST_MEMORY_MIB)))
+                        .filter(_ -> fields.has("memoryMiB")),
+                number(fields, "priority", 0, 1000),
+                sizes,
+                fields.flag("secureBoot2023"));
+    }
+
+    private static Optional<Integer> number(Fields fields, String name, int least, int most) {
+        int value = fields.number(name, least, most, Optional.of(least));
+        return Optional.of(value).filter(_ -> fields.has(name));
+    }
+
+    private static Size size(Fields disk) {
+        var name = disk.required("name", disk.text("name", 200), "a disk name");
+        int size = disk.mebibytes("sizeMiB", 1, SpecReader.MOST_DISK_MIB, Optional.empty());
+        disk.refuseOthers();
+        return new Size(name, size);
+    }
+
+    VmSpec applyTo(VmSpec spec) {
+        for (var disk : disks.keySet()) {
+            refuseUnlessMade(spec, disk);
+        }
+        if (secureBoot2023.orElse(false) && spec.firmware() != Firmware.UEFI_SECURE) {
+            throw RequestBody.invalid(
+                    Problem.Code.INVALID_BODY,
+                    List.of(
+                            new SpecParser.Fault(
+                                    "secureBoot2023", "requires firmware: uefi-secure")));
+        }
+        return spec.withSecureBoot2023(secureBoot2023.orElse(spec.secureBoot2023()))
+                .withCpus(cpus.orElse(spec.cpus()))
+                .withMemoryMiB(memoryMiB.orElse(spec.memoryMiB()))
+                .withDisks(spec.disks().stream().map(this::resized).toList())
+                .withPriority(priority.orElse(spec.priority()));
+    }
+
+    private static void refuseUnlessMade(VmSpec spec, String disk) {
+        var known = spec.disks().stream().filter(one -> one.name().equals(disk)).findFirst();
+        if (known.isEmpty()) {
+            throw refusal(
+                    "VM '%s' has no disk '%s' (available: %s)"
+                            .formatted(
+                                    spec.name(),
+                                    Fields.shown(disk),
+                                    spec.disks().stream()
+                                            .map(DiskSpec::name)
+                                            .collect(Collectors.joining(", "))));
+        }
+        if (known.get().isFlash()) {
+            throw refusal(
+                    "disk '%s' is the UEFI flash memory and cannot be resized".formatted(disk));
+        }
+        if (!known.get().kind().isMade()) {
+            throw refusal(
+                    "disk '%s' is not managed by Belay; stop the VM and resize the file with: qemu-img resize -f %s %s <size>"
+                            .formatted(
+                                    disk,
+                                    known.get().format(),
+                                    known.get().path().orElse("<file>")));
+        }
+    }
+
+    private static ProblemException refusal(String why) {
+        return RequestBody.invalid(
+                Problem.Code.INVALID_BODY, List.of(new SpecParser.Fault("disks", why)));
+    }
+
+    private DiskSpec resized(DiskSpec disk) {
+        return disks.containsKey(disk.name()) ? disk.withSizeMiB(disks.get(disk.name())) : disk;
+    }
+}

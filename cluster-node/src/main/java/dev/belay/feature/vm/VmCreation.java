@@ -1,0 +1,505 @@
+package dev.belay.feature.vm;
+
+import dev.belay.admin.Admin;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.life.VmLevels;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.feature.vm.ResourceConflicts.Other;
+import dev.belay.http.Answers;
+import dev.belay.http.Caller;
+import dev.belay.http.Carrier;
+import dev.belay.http.Faults;
+import dev.belay.http.Problem.Code;
+import dev.belay.http.ProblemException;
+import dev.belay.http.Query;
+import dev.belay.http.RequestBody;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.replica.Fitness;
+import dev.belay.spec.CloudInitReader;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.apache.pekko.http.javadsl.model.HttpEntity;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+import org.apache.pekko.http.javadsl.model.Uri;
+import org.apache.pekko.http.javadsl.model.headers.Location;
+
+/**
+ * Makes one VM, or several: then all or none, and none starts before all are there.
+ *
+ * @param most how many VMs there may be; somebody who asks two nodes at the same time may get some
+ *     more
+ */
+record VmCreation(
+        Admin admin,
+        Carrier carrier,
+        ServerFit servers,
+        int most,
+        Requests requests,
+        Caller caller) {
+    /** The cluster's first version whose nodes know of screens. */
+    private static final int SCREENS_SINCE = 2;
+
+    private static final int CLOUD_NETWORK_SINCE = 3;
+
+    /** Carries a wish to a VM's entity. */
+    interface Requests {
+        CompletionStage<VmState> carry(VmName vm, VmInput.Request request);
+    }
+
+    /** What will be done for one specification. */
+    sealed interface Plan {}
+
+    record Make(VmSpec spec, List<String> warnings) implements Plan {}
+
+    /** The VM is there already, as described. */
+    record Keep(Present vm) implements Plan {}
+
+    CompletionStage<HttpResponse> create(HttpRequest request) {
+        var query = Query.of(request, "start", "ifMissing", "dryRun", OldDisks.DISKS, OldDisks.OF);
+        var disks = OldDisks.of(query);
+        boolean start = query.flag("start", true);
+        boolean ifMissing = query.flag("ifMissing", false);
+        var specs =
+                withImages(disks.known(RequestBody.specs((HttpEntity.Strict) request.entity())));
+        var theirs = caller.theirs(admin);
+        specs.all().forEach(spec -> SpecPermissions.check(caller, spec, Optional.empty(), theirs));
+        disks.from().ifPresent(caller::mustBeFor);
+        refuseTooMany(specs.all());
+        if (query.flag("dryRun", false)) {
+            if (admin.nodes().stream()
+                    .noneMatch(node -> node.role().equals("server") && node.reachable())) {
+                throw new ProblemException(Faults.notAnswering(new TimeoutException()));
+            }
+            return all(
+                            specs.all(),
+                            spec ->
+                                    naming(
+                                            spec,
+                                            specs,
+                                            () -> examine(withUsualHardware(spec), specs.all())))
+                    .thenApply(_ -> HttpResponse.create().withStatus(204));
+        }
+        var plans =
+                all(
+                        specs.all(),
+                        spec -> naming(spec, specs, () -> plan(spec, specs.all(), ifMissing)));
+        if (specs.several() && disks.from().isPresent()) {
+            throw new ProblemException(
+                    Code.INVALID_PARAMETER,
+                    "Only one VM can reuse the disks of '%s', but the request lists %d. Nothing was changed."
+                            .formatted(disks.from().get(), specs.all().size()),
+                    "Create that VM in a separate request.");
+        }
+        return plans.thenCompose(all ->
+                specs.several()
+                        ? makeAll(all, start, disks).thenApply(made -> Answers.json(201, made))
+                        : makeOne(all.getFirst(), start, ifMissing, disks));
+    }
+
+    private RequestBody.Specs withImages(RequestBody.Specs wished) {
+        var images = ImageResolver.of(admin);
+        return new RequestBody.Specs(
+                wished.all().stream().map(spec -> images.in(spec, known(spec.name()))).toList(),
+                wished.several());
+    }
+
+    private Optional<VmSpec> known(VmName name) {
+        return admin.vms().stream()
+                .map(vm -> vm.vm().spec())
+                .filter(spec -> spec.name().equals(name))
+                .findFirst();
+    }
+
+    private void refuseTooMany(List<VmSpec> wished) {
+        var there = admin.vms();
+        if (there.size() + wished.size() <= most) {
+            return;
+        }
+        var names = there.stream().map(vm -> vm.vm().spec().name()).collect(Collectors.toSet());
+        if (names.size() + wished.stream().filter(vm -> !names.contains(vm.name())).count()
+                > most) {
+            throw new ProblemException(
+                    Code.TOO_MANY_VMS,
+                    "The cluster is limited to %d VMs, including stopped ones, and already has %d.%s"
+                            .formatted(most, names.size(), VmResource.UNCHANGED),
+                    "Delete unused VMs (belay vm delete), or set up another cluster.");
+        }
+    }
+
+    /** In a request for several VMs, puts the VM's name before the problem. */
+    private static <T> CompletionStage<T> naming(
+            VmSpec spec, RequestBody.Specs specs, Supplier<CompletionStage<T>> work) {
+        CompletionStage<T> done;
+        try {
+            done = work.get();
+        } catch (ProblemException e) {
+            done = CompletableFuture.failedFuture(e);
+        }
+        return specs.several()
+                ? done.exceptionallyCompose(thrown ->
+                        CompletableFuture.failedFuture(
+                                cause(thrown) instanceof ProblemException e
+                                        ? new ProblemException(
+                                                e.problem()
+                                                        .with(
+                                                                "VM '%s': ".formatted(spec.name()),
+                                                                ""))
+                                        : thrown))
+                : done;
+    }
+
+    private CompletionStage<Plan> plan(VmSpec spec, List<VmSpec> together, boolean ifMissing) {
+        return existing(spec)
+                .thenCompose(there ->
+                        there.isPresent()
+                                ? CompletableFuture.completedFuture(
+                                        keep(there.get(), spec, ifMissing))
+                                : examine(withUsualHardware(spec), together)
+                                        .thenApply(make -> make));
+    }
+
+    /** A new VM has a screen, unless its user wants none or a node is too old to know of any. */
+    private VmSpec withUsualHardware(VmSpec spec) {
+        boolean areKnown = admin.versions().version() >= SCREENS_SINCE;
+        return spec.withScreen(spec.screen().or(() -> Optional.of(true).filter(_ -> areKnown)))
+                .withDefaultRefresh(
+                        Optional.of(true)
+                                .filter(_ -> admin.versions().version() >= CLOUD_NETWORK_SINCE));
+    }
+
+    /**
+     * The VM of this name, if there is one. Its entity is asked only if this node has heard of it.
+     */
+    private CompletionStage<Optional<Present>> existing(VmSpec spec) {
+        return admin.vms().stream().noneMatch(vm -> vm.vm().spec().name().equals(spec.name()))
+                ? CompletableFuture.completedFuture(Optional.empty())
+                : shown(spec.name());
+    }
+
+    /**
+     * The state of an earlier VM, only if its entity told it: whoever knows less may not know that
+     * the VM exists.
+     */
+    private CompletionStage<VmState> earlier(VmName name) {
+        return answered(admin.show(name))
+                .thenApply(shown -> {
+                    if (!shown.current()) {
+                        throw new ProblemException(Faults.notAnswering(new TimeoutException()));
+                    }
+                    return shown.state();
+                });
+    }
+
+    private CompletionStage<Optional<Present>> shown(VmName name) {
+        return answered(admin.show(name))
+                .thenApply(shown ->
+                        shown.state() instanceof Present vm ? Optional.of(vm) : Optional.empty());
+    }
+
+    private static Plan keep(Present there, VmSpec spec, boolean ifMissing) {
+        var taken = NameTaken.problem(there.vm(), spec);
+        if (ifMissing && Boolean.TRUE.equals(taken.more().get("asDescribed"))) {
+            return new Keep(there);
+        }
+        throw new ProblemException(taken);
+    }
+
+    /** Throws what speaks against the VM, and settles what its specification leaves open. */
+    CompletionStage<Make> examine(VmSpec spec, List<VmSpec> together) {
+        return examine(spec, spec, together);
+    }
+
+    /**
+     * Examines a VM of which servers need only a part.
+     *
+     * @param needed the same VM without the images that it no longer reads
+     */
+    CompletionStage<Make> examine(VmSpec spec, VmSpec needed, List<VmSpec> together) {
+        servers.refuseUnknownNames(spec);
+        refuseIfItNeverCould(spec);
+        var faults =
+                ResourceConflicts.faults(
+                        spec,
+                        Stream.concat(
+                                        admin.vms().stream().map(Other::of),
+                                        together.stream().map(Other::of))
+                                .toList(),
+                        caller);
+        if (!faults.isEmpty()) {
+            throw RequestBody.invalid(Code.INVALID_SPEC, faults);
+        }
+        return answered(admin.check(needed))
+                .thenApply(answers -> {
+                    servers.refuseIfNoneFits(spec, answers);
+                    return new Make(
+                            FileFormats.fix(spec, answers), warnings(spec, together, answers));
+                });
+    }
+
+    private List<String> warnings(
+            VmSpec spec, List<VmSpec> together, Map<ServerName, Fitness> answers) {
+        var others = admin.vms().stream().map(other -> other.vm().spec());
+        return Stream.of(
+                        AddressConflicts.warnings(
+                                spec, Stream.concat(others, together.stream()), caller),
+                        ResourceConflicts.warnings(spec, admin.vms()),
+                        CloudInitReader.warnings(spec),
+                        ServerFit.warnings(spec, answers))
+                .flatMap(List::stream)
+                .toList();
+    }
+
+    /**
+     * Refuses a VM that no server could run at its level. That is said once, and not for each
+     * server.
+     */
+    private static void refuseIfItNeverCould(VmSpec spec) {
+        VmLevels.whyNever(spec)
+                .ifPresent(why -> {
+                    throw new ProblemException(
+                            VmResource.unsupported(Carrier.sentence(why) + VmResource.UNCHANGED));
+                });
+    }
+
+    // --- One -----------------------------------------------------------------------------------
+
+    private CompletionStage<HttpResponse> makeOne(
+            Plan plan, boolean start, boolean ifMissing, OldDisks disks) {
+        return switch (plan) {
+            case Keep(var vm) -> CompletableFuture.completedFuture(Answers.json(200, view(vm)));
+            case Make make ->
+                    make(make, start, disks)
+                            .thenApply(view ->
+                                    Answers.json(
+                                            201,
+                                            view,
+                                            Location.create(
+                                                    Uri.create("/api/v1/vms/" + view.name()))))
+                            .exceptionallyCompose(
+                                    thrown -> madeMeanwhile(make, thrown, ifMissing, disks));
+        };
+    }
+
+    /**
+     * Answers if the name was taken meanwhile: by somebody else, or by an earlier try of the same
+     * request.
+     */
+    private CompletionStage<HttpResponse> madeMeanwhile(
+            Make make, Throwable thrown, boolean ifMissing, OldDisks disks) {
+        boolean taken =
+                cause(thrown) instanceof ProblemException e
+                        && e.problem().code() == Code.NAME_TAKEN;
+        return taken
+                ? shown(make.spec().name())
+                        .thenCompose(there ->
+                                there.isPresent()
+                                        ? makeOne(
+                                                keep(there.get(), make.spec(), ifMissing),
+                                                false,
+                                                ifMissing,
+                                                disks)
+                                        : CompletableFuture.failedFuture(thrown))
+                : CompletableFuture.failedFuture(thrown);
+    }
+
+    private CompletionStage<VmView> make(Make make, boolean start, OldDisks disks) {
+        return request(make.spec(), start, disks)
+                .thenCompose(wish -> requests.carry(make.spec().name(), wish))
+                .thenCompose(state -> view(make, state));
+    }
+
+    private CompletionStage<VmInput.Request> request(VmSpec spec, boolean start, OldDisks disks) {
+        if (!disks.wanted()) {
+            return CompletableFuture.completedFuture(new VmInput.Create(spec, start));
+        }
+        var whose = disks.from().orElse(spec.name());
+        return earlier(whose)
+                .thenCombine(
+                        answered(admin.diskFiles()),
+                        (state, files) -> {
+                            var left = OldDisks.left(whose, state, files);
+                            DroppedImages.refuseSmaller(
+                                    spec, whose, disks.meant(left.remains()), files);
+                            return disks.create(spec, start, left);
+                        });
+    }
+
+    /** Fails if a disk that exists would get a smaller size in place of its image. */
+    CompletionStage<Void> keepingSizes(VmSpec wish) {
+        return shown(wish.name())
+                .thenCompose(there -> {
+                    var before = there.map(vm -> DroppedImages.of(vm.vm())).orElse(List.of());
+                    return DroppedImages.any(wish, before)
+                            ? answered(admin.diskFiles())
+                                    .thenAccept(files ->
+                                            DroppedImages.refuseSmaller(
+                                                    wish, wish.name(), before, files))
+                            : CompletableFuture.completedFuture(null);
+                });
+    }
+
+    /**
+     * The new VM, with a warning about old disks that it did not go on with, if they are still
+     * there.
+     */
+    private CompletionStage<VmView> view(Make make, VmState state) {
+        var view = VmView.of(make.spec().name(), state, admin.view());
+        boolean mayHaveLeft = state instanceof Present vm && !vm.vm().past().kept().isEmpty();
+        return mayHaveLeft
+                ? carrier.within(admin.diskFiles())
+                        .exceptionally(_ -> Map.of())
+                        .thenApply(files ->
+                                view.withWarnings(
+                                        Stream.concat(
+                                                        OldDisks.left(state, files).stream(),
+                                                        make.warnings().stream())
+                                                .toList()))
+                : CompletableFuture.completedFuture(view.withWarnings(make.warnings()));
+    }
+
+    private VmView view(Present vm) {
+        return VmView.of(vm, admin.view(), Optional.empty(), Optional.of(true));
+    }
+
+    // --- Several -------------------------------------------------------------------------------
+
+    private CompletionStage<List<VmView>> makeAll(List<Plan> plans, boolean start, OldDisks disks) {
+        var made = new ArrayList<CompletableFuture<VmView>>();
+        for (var plan : plans) {
+            made.add(
+                    (switch (plan) {
+                                case Make make -> make(make, false, disks);
+                                case Keep(var vm) -> CompletableFuture.completedFuture(view(vm));
+                            })
+                            .toCompletableFuture());
+        }
+        return CompletableFuture.allOf(made.toArray(CompletableFuture[]::new))
+                .handle((_, failure) -> Optional.ofNullable(failure))
+                .thenCompose(failure ->
+                        failure.isPresent()
+                                ? takeAway(plans, made, cause(failure.get()))
+                                : startInTurn(plans, start));
+    }
+
+    /** Each looks for a server when it is known where the one before it goes: so they spread. */
+    private CompletionStage<List<VmView>> startInTurn(List<Plan> plans, boolean start) {
+        CompletionStage<List<VmView>> started = CompletableFuture.completedFuture(List.of());
+        for (var plan : plans) {
+            started =
+                    started.thenCompose(before ->
+                            start(plan, start)
+                                    .thenApply(next ->
+                                            Stream.concat(before.stream(), Stream.of(next))
+                                                    .toList()));
+        }
+        return started;
+    }
+
+    private CompletionStage<VmView> start(Plan plan, boolean start) {
+        return switch (plan) {
+            case Keep(var vm) -> CompletableFuture.completedFuture(view(vm));
+            case Make make ->
+                    (start
+                                    ? requests.carry(make.spec().name(), new VmInput.Start())
+                                    : admin.show(make.spec().name()).thenApply(Admin.Shown::state))
+                            .thenCompose(state -> view(make, state));
+        };
+    }
+
+    /**
+     * Deletes what this request has made for certain, if not all of it succeeded. Where the outcome
+     * is unknown, the VM may be somebody else's of the same name: that one is only told of.
+     */
+    private CompletionStage<List<VmView>> takeAway(
+            List<Plan> plans, List<CompletableFuture<VmView>> made, Throwable failure) {
+        var names = new ArrayList<VmName>();
+        var unsure = new ArrayList<String>();
+        for (int i = 0; i < plans.size(); i++) {
+            if (plans.get(i) instanceof Make(var spec, _)) {
+                if (!made.get(i).isCompletedExceptionally()) {
+                    names.add(spec.name());
+                } else if (isUnknown(made.get(i).exceptionNow())) {
+                    unsure.add(spec.name().value());
+                }
+            }
+        }
+        return all(
+                        names,
+                        name ->
+                                requests.carry(name, new VmInput.Delete(true))
+                                        .handle((_, left) -> left == null ? "" : name.value()))
+                .thenCompose(left -> {
+                    var still = left.stream().filter(name -> !name.isEmpty()).toList();
+                    var words = whatIsLeft(still, unsure);
+                    return CompletableFuture.failedFuture(
+                            failure instanceof ProblemException e
+                                    ? new ProblemException(e.problem().with("", words))
+                                    : failure);
+                });
+    }
+
+    /**
+     * @param unsure VMs that this request may have made, or somebody else
+     */
+    private static String whatIsLeft(List<String> still, List<String> unsure) {
+        if (still.isEmpty() && unsure.isEmpty()) {
+            return " The rest of the request was rolled back.";
+        }
+        var made =
+                still.isEmpty()
+                        ? ""
+                        : " These VMs from the request may still exist (stopped): %s."
+                                .formatted(String.join(", ", still));
+        return unsure.isEmpty()
+                ? made
+                : made
+                        + " This request may or may not have created %s; check before deleting."
+                                .formatted(String.join(", ", unsure));
+    }
+
+    /** Whether a VM may have been made although its creation failed. */
+    private static boolean isUnknown(Throwable failure) {
+        return !(cause(failure) instanceof ProblemException e)
+                || e.problem().code() == Code.OUTCOME_UNKNOWN;
+    }
+
+    // -------------------------------------------------------------------------------------------
+
+    <T> CompletionStage<T> answered(CompletionStage<T> question) {
+        return carrier.within(question)
+                .exceptionallyCompose(thrown ->
+                        CompletableFuture.failedFuture(
+                                new ProblemException(Faults.notAnswering(thrown))));
+    }
+
+    /**
+     * The results in the order of what they are made from. All work goes on at once, as each asks
+     * other nodes.
+     */
+    private static <A, B> CompletionStage<List<B>> all(
+            Collection<A> from, Function<A, CompletionStage<B>> work) {
+        var stages = from.stream().map(work).map(CompletionStage::toCompletableFuture).toList();
+        return CompletableFuture.allOf(stages.toArray(CompletableFuture[]::new))
+                .thenApply(_ -> stages.stream().map(CompletableFuture::join).toList());
+    }
+
+    private static Throwable cause(Throwable thrown) {
+        var cause = thrown.getCause();
+        return thrown instanceof CompletionException && cause != null ? cause(cause) : thrown;
+    }
+}

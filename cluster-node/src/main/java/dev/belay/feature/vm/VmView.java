@@ -1,0 +1,190 @@
+package dev.belay.feature.vm;
+
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import com.fasterxml.jackson.databind.annotation.JsonSerialize;
+import dev.belay.decision.CopyStage;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Absent;
+import dev.belay.decision.vm.state.VmState.BackingOff;
+import dev.belay.decision.vm.state.VmState.Copying;
+import dev.belay.decision.vm.state.VmState.FailingOver;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Pairing;
+import dev.belay.decision.vm.state.VmState.Placing;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Starting;
+import dev.belay.decision.vm.state.VmState.Stopped;
+import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.decision.vm.words.Explanation;
+import dev.belay.decision.vm.words.Explanation.Protection;
+import dev.belay.model.Desired;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.replica.LockstepFigures;
+import dev.belay.spec.SpecFields;
+import io.soabase.recordbuilder.core.RecordBuilder;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A VM as the API shows it. All fields are always there; absent values are null.
+ *
+ * @param primary the server that runs it now; null when none does, or when that is unknown
+ * @param secondary the second server of a VM that runs on two, or that is prepared for that
+ * @param movingTo the server on which it is to go on, as somebody asked; null: it is not moved
+ * @param progress how far it is on its way to two servers; null otherwise
+ * @param turn its place in its server's queue while it waits to be started; null otherwise
+ * @param lockstep what lockstep costs it; null when it is not asked for or not known
+ * @param trouble what is wrong with it, or why it ended; null: nothing
+ * @param current whether the VM's entity said so; false: only what this node last knew. In a list,
+ *     for which no entity is asked, it is null, or false if the VM's server does not answer
+ * @param failovers how many it went through in its life, without planned moves
+ * @param failures how often in a row it has failed
+ * @param spec its fields stand beside the others
+ * @param warnings in the answer to its creation: what will harm it on the servers that it may run
+ *     on
+ */
+@RecordBuilder
+public record VmView(
+        VmName name,
+        Optional<Desired> desired,
+        String state,
+        Protection protection,
+        Optional<ServerName> primary,
+        Optional<ServerName> secondary,
+        Optional<ServerName> movingTo,
+        Optional<Progress> progress,
+        Optional<Integer> turn,
+        Optional<LockstepFigures> lockstep,
+        long epoch,
+        String explanation,
+        Optional<String> trouble,
+        Optional<Boolean> current,
+        Optional<String> address,
+        int failovers,
+        int failures,
+        boolean deleting,
+        @JsonUnwrapped @JsonSerialize(using = SpecFields.Beside.class) Optional<VmSpec> spec,
+        List<String> warnings)
+        implements VmViewBuilder.With {
+
+    /**
+     * @param secondsLeft until it is over, at the pace so far; null: not known
+     */
+    public record Progress(CopyStage stage, int percent, Optional<Long> secondsLeft) {}
+
+    /** A VM whose entity has just answered a request. */
+    static VmView of(VmName name, VmState state, ClusterView view) {
+        return switch (state) {
+            case Present present -> of(present, view, Optional.empty(), Optional.of(true));
+            case Absent absent -> absent(name, absent, view);
+        };
+    }
+
+    /** A VM as it stands in a list. */
+    static VmView of(Present state, ClusterView view) {
+        return of(
+                state,
+                view,
+                Optional.empty(),
+                Optional.of(false).filter(_ -> Explanation.isOnlyLastKnown(state, view)));
+    }
+
+    static VmView of(
+            Present state,
+            ClusterView view,
+            Optional<LockstepFigures> lockstep,
+            Optional<Boolean> current) {
+        var vm = state.vm();
+        var spec = vm.spec();
+        return new VmView(
+                spec.name(),
+                Optional.of(vm.desired()),
+                Explanation.name(state),
+                Explanation.protection(state, view),
+                primary(state),
+                Rights.secondary(state).map(RunRight::server),
+                vm.place(),
+                progress(state, view),
+                Optional.ofNullable(view.outlook().turns().get(spec.name()))
+                        .filter(_ -> state instanceof Starting),
+                lockstep,
+                vm.epoch().value(),
+                Explanation.of(state, view),
+                vm.trouble().map(Vm.Trouble::what),
+                current,
+                spec.address(),
+                vm.failoverCount(),
+                vm.failures(),
+                vm.deleting(),
+                Optional.of(spec),
+                List.of());
+    }
+
+    /** Adds to the explanation that the guest agent has let the clock lose so much. */
+    VmView withClockLag(Duration lag) {
+        return withExplanation(
+                explanation
+                        + " The guest clock has lost at least %d s during pauses, and the guest agent is not correcting it. Check that qemu-guest-agent is running in the guest."
+                                .formatted(lag.toSeconds()));
+    }
+
+    private static VmView absent(VmName name, Absent state, ClusterView view) {
+        return new VmView(
+                name,
+                Optional.empty(),
+                Explanation.name(state),
+                Explanation.protection(state, view),
+                Optional.empty(),
+                Optional.empty(),
+                Optional.empty(),
+                Optional.empty(),
+                Optional.empty(),
+                Optional.empty(),
+                state.last().value(),
+                Explanation.of(state, view),
+                Optional.empty(),
+                Optional.of(true),
+                Optional.empty(),
+                0,
+                0,
+                false,
+                Optional.empty(),
+                List.of());
+    }
+
+    private static Optional<ServerName> primary(Present state) {
+        return switch (state) {
+            case Starting s -> Optional.of(s.right().server());
+            case Running s -> Optional.of(s.right().server());
+            case Pairing s -> Optional.of(s.right().server());
+            case Copying s -> Optional.of(s.primary().server());
+            case Lockstep s -> Optional.of(s.primary().server());
+            case GoingSolo s -> Optional.of(s.winner().server());
+            case Stopping s -> Optional.of(s.right().server());
+            // FailingOver: whether the lost server still runs it is exactly what is not known.
+            case Stopped _, Waiting _, Placing _, FailingOver _, BackingOff _ -> Optional.empty();
+        };
+    }
+
+    private static Optional<Progress> progress(Present state, ClusterView view) {
+        return state instanceof Copying s
+                ? Optional.of(
+                        new Progress(
+                                s.stage(),
+                                s.percent(),
+                                Optional.ofNullable(
+                                                view.outlook().copies().get(s.vm().spec().name()))
+                                        .map(Duration::toSeconds)))
+                : Optional.empty();
+    }
+}

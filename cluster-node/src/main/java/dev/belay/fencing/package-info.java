@@ -1,0 +1,5 @@
+/** Runs and monitors fence agents. */
+@NullMarked
+package dev.belay.fencing;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,46 @@
+package dev.belay.input;
+
+import java.math.BigDecimal;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/**
+ * Numbers and sizes as people write them. Separators of thousands differ too much to be guessed.
+ */
+final class Amounts {
+    /** Zeros in front mean nothing; spreadsheets add {@code .0}. */
+    private static final Pattern WHOLE = Pattern.compile("([+-]?[0-9]+(?:_[0-9]+)*)(?:\\.0)?");
+
+    private static final Pattern SIZE =
+            Pattern.compile("([0-9]+(?:\\.[0-9]{1,2})?) ?([KMGT])(?:I?B?)?");
+    private static final String UNITS = "KMGT";
+
+    /** A longer text is no number that anybody means. */
+    private static final int LONGEST = 40;
+
+    private Amounts() {}
+
+    static Optional<BigDecimal> whole(String text) {
+        var found = WHOLE.matcher(text.strip());
+        return text.length() <= LONGEST && found.matches()
+                ? Optional.of(new BigDecimal(found.group(1).replace("_", "")))
+                : Optional.empty();
+    }
+
+    /**
+     * A size in MiB, written with a unit or without. As for QEMU, {@code 2G}, {@code 2GB} and
+     * {@code 2GiB} are one.
+     */
+    static Optional<BigDecimal> mebibytes(String text) {
+        var found = SIZE.matcher(text.strip().toUpperCase(Locale.ROOT));
+        if (text.length() > LONGEST || !found.matches()) {
+            return whole(text);
+        }
+        var power = UNITS.indexOf(found.group(2)) - UNITS.indexOf('M');
+        var size = new BigDecimal(found.group(1));
+        var unit = new BigDecimal(1024);
+        var mebibytes = power < 0 ? size.divide(unit) : size.multiply(unit.pow(power));
+        return Optional.of(mebibytes).filter(whole -> whole.stripTrailingZeros().scale() <= 0);
+    }
+}

@@ -1,0 +1,70 @@
+package dev.belay.input;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Recognises files of other products, and VMs that lie one level too deep. To call each of their
+ * fields unknown would name everything but the cause.
+ */
+public final class ForeignFormats {
+    /** By the fields that only that product's files have together. */
+    private static final Map<List<String>, String> PRODUCTS =
+            Map.of(
+                    List.of("apiVersion", "kind"), "Kubernetes",
+                    List.of("services"), "Docker Compose",
+                    List.of("config", "devices"), "Incus",
+                    List.of("domain"), "libvirt");
+
+    /** As {@code qm config} prints them. */
+    private static final String PROXMOX = "(scsi|virtio|sata|ide|net)[0-9]";
+
+    private ForeignFormats() {}
+
+    /** Explains why an object is not a VM specification; empty if it may be one. */
+    public static Optional<String> told(JsonNode node) {
+        var product =
+                PRODUCTS.entrySet().stream()
+                        .filter(known -> known.getKey().stream().allMatch(node::has))
+                        .map(Map.Entry::getValue)
+                        .findFirst()
+                        .or(() ->
+                                node.propertyStream()
+                                        .filter(field -> field.getKey().matches(PROXMOX))
+                                        .findFirst()
+                                        .map(_ -> "Proxmox"));
+        return product.map(name ->
+                        "this looks like a file for %s; a Belay VM specification has fields like name, memoryMiB, disks and nics"
+                                .formatted(name))
+                .or(() -> wrapped(node));
+    }
+
+    private static Optional<String> wrapped(JsonNode node) {
+        return node.has("name") || node.has("memoryMiB")
+                ? Optional.empty()
+                : node.propertyStream()
+                        .flatMap(field -> tooDeep(field.getKey(), field.getValue()).stream())
+                        .findFirst();
+    }
+
+    private static Optional<String> tooDeep(String field, JsonNode value) {
+        var inner = value.isArray() ? value.path(0) : value;
+        boolean isVm =
+                inner.has("memoryMiB")
+                        || inner.has("disks")
+                        || (inner.has("name") && inner.has("memory"));
+        if (!isVm) {
+            return inner.isObject() ? wrapped(inner) : Optional.empty();
+        }
+        var name = Fields.shown(field);
+        return Optional.of(
+                "the VM is nested one level too deep, under '%s:'. %s, and unindent the lines below it"
+                        .formatted(
+                                name,
+                                inner.has("name")
+                                        ? "Remove that line"
+                                        : "Use name: " + name + " instead"));
+    }
+}

@@ -1,0 +1,42 @@
+package dev.belay.input;
+
+import java.util.regex.Pattern;
+
+/** What somebody else wrote, without what a terminal would obey. */
+public final class PlainText {
+    /**
+     * Escape sequences: colours, movements of the cursor, and titles and other strings up to their
+     * end.
+     */
+    private static final Pattern ESCAPES =
+            Pattern.compile(
+                    "\\x1b(?:\\[[0-?]*[ -/]*[@-~]|[\\]PX^_][^\\x07\\x1b\\n]*(?:\\x07|\\x1b\\\\)?|[ -/]*[0-~])");
+
+    private static final Pattern LINE_END = Pattern.compile("\\r+\\n?|\\n");
+
+    /** Control characters, and those that turn the direction of what follows. */
+    private static final String CONTROL = "\\p{Cc}\\x{202a}-\\x{202e}\\x{2066}-\\x{2069}";
+
+    private static final Pattern CONTROLS = Pattern.compile("[" + CONTROL + "&&[^\\n\\t]]");
+    private static final Pattern ANY_CONTROL = Pattern.compile("[" + CONTROL + "]");
+
+    private PlainText() {}
+
+    /** The text in one line, with a mark in place of each control character. */
+    public static String marked(String text) {
+        return ANY_CONTROL.matcher(text).replaceAll("?");
+    }
+
+    /** The last lines, each with its end. Empty lines after the last word count for nothing. */
+    public static String lastLines(String text, int most) {
+        var plain = CONTROLS.matcher(lines(ESCAPES.matcher(text).replaceAll(""))).replaceAll("");
+        var lines = plain.stripTrailing().lines().toList();
+        return String.join(
+                "",
+                lines.stream().skip(Math.max(0, lines.size() - most)).map(l -> l + "\n").toList());
+    }
+
+    private static String lines(String text) {
+        return LINE_END.matcher(text).replaceAll("\n");
+    }
+}

@@ -1,0 +1,93 @@
+package dev.belay.spec;
+
+import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.SerializerProvider;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.ser.std.StdSerializer;
+import dev.belay.feature.vm.ImageResolver;
+import dev.belay.http.Json;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * A specification in JSON, as people write it: all of its fields side by side. The model keeps
+ * those of the kernel and of the VM's end in groups of their own. A new field of {@link VmSpec} is
+ * here by itself.
+ */
+public final class SpecFields {
+    /** The fields of a VM that does not exist: the same names, and nothing in them. */
+    private static final ObjectNode NONE = empty(of(VmSpec.of(new VmName("none"), 0)));
+
+    private SpecFields() {}
+
+    public static ObjectNode of(VmSpec spec) {
+        ObjectNode fields = Json.MAPPER.valueToTree(ImageResolver.shown(spec));
+        var boot = fields.remove("boot");
+        for (var name : List.of("kernel", "initrd", "commandLine")) {
+            fields.set(name, boot.hasNonNull(name) ? boot.get(name) : fields.nullNode());
+        }
+        var shutdown = fields.remove("shutdown");
+        fields.set("onPowerOff", shutdown.get("onPowerOff"));
+        fields.set("shutdownSeconds", shutdown.get("seconds"));
+        // Fields that 0.2.0 does not know appear only when they are set, so that it accepts the
+        // result as input.
+        for (var field : fields.remove("cloudNetwork").properties()) {
+            var value = field.getValue();
+            if (!value.isNull() && !(value.isArray() && value.isEmpty())) {
+                fields.withObjectProperty("cloudInit").set(field.getKey(), value);
+            }
+        }
+        if (!spec.secureBoot2023()) {
+            fields.remove("secureBoot2023");
+        }
+        return fields;
+    }
+
+    public static Set<String> names() {
+        return NONE.properties().stream()
+                .map(Map.Entry::getKey)
+                .collect(Collectors.toUnmodifiableSet());
+    }
+
+    private static ObjectNode empty(ObjectNode fields) {
+        fields.properties()
+                .forEach(field ->
+                        field.setValue(
+                                field.getValue().isArray()
+                                        ? fields.arrayNode()
+                                        : fields.nullNode()));
+        return fields;
+    }
+
+    /**
+     * Writes a specification's fields beside the other fields of a VM, which has its name already.
+     */
+    public static final class Beside extends StdSerializer<Optional<VmSpec>> {
+        Beside() {
+            super(Optional.class, false);
+        }
+
+        @Override
+        public boolean isUnwrappingSerializer() {
+            return true;
+        }
+
+        @Override
+        public void serialize(Optional<VmSpec> spec, JsonGenerator out, SerializerProvider all)
+                throws IOException {
+            for (var field : spec.map(SpecFields::of).orElse(NONE).properties()) {
+                if (!field.getKey().equals("name")) {
+                    out.writeFieldName(field.getKey());
+                    out.writeTree((JsonNode) field.getValue());
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,128 @@
+package dev.belay.spec;
+
+import dev.belay.input.Fields;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/**
+ * Reads public SSH keys in the forms that people paste. Errors never quote the text: it may be a
+ * private key.
+ */
+final class SshKeys {
+    private static final int MAX_LENGTH = 16 * 1024;
+    private static final Pattern KEY =
+            Pattern.compile("(?:^|\\s)((?:ssh|ecdsa|sk)-\\S++)[ \\t]++([A-Za-z0-9+/=]++)(?:\\s|$)");
+
+    /** How many length-prefixed parts a key has, with its type. */
+    private static final Map<String, Integer> PARTS =
+            Map.of(
+                    "ssh-ed25519",
+                    2,
+                    "ssh-rsa",
+                    3,
+                    "ecdsa-sha2-nistp256",
+                    3,
+                    "ecdsa-sha2-nistp384",
+                    3,
+                    "ecdsa-sha2-nistp521",
+                    3,
+                    "sk-ssh-ed25519@openssh.com",
+                    3,
+                    "sk-ecdsa-sha2-nistp256@openssh.com",
+                    4);
+
+    private SshKeys() {}
+
+    /** Returns the keys as lines of {@code authorized_keys}. */
+    static Optional<List<String>> read(Fields fields, Fields.Element element) {
+        var text = element.node().asText().replace("\uFEFF", "").strip();
+        var lines =
+                text.startsWith("---- BEGIN SSH2 PUBLIC KEY")
+                        ? List.of(fromRfc4716(text))
+                        : text.lines()
+                                .map(String::strip)
+                                .filter(line -> !line.isEmpty() && !line.startsWith("#"))
+                                .toList();
+        if (text.length() <= MAX_LENGTH
+                && !lines.isEmpty()
+                && lines.stream().allMatch(KEY.asPredicate())) {
+            return Optional.of(lines);
+        }
+        fields.fault(
+                element.field(),
+                "expected a public key from a .pub file, like 'ssh-ed25519 AAAA… you@host'"
+                        + (text.contains("PRIVATE KEY") || text.startsWith("PuTTY-User-Key")
+                                ? ", but this is a private key. Extract the public key with ssh-keygen -y -f <file>, or puttygen -L <file>"
+                                : ". Paste the file's content, not its name, on a single line. Convert other formats with ssh-keygen -i -f <file>"));
+        return Optional.empty();
+    }
+
+    /** Converts what PuTTYgen saves as a public key. */
+    private static String fromRfc4716(String text) {
+        var data =
+                text.replaceAll("\\\\\r?\n", "")
+                        .lines()
+                        .map(String::strip)
+                        .filter(line -> !line.startsWith("----") && !line.contains(":"))
+                        .collect(Collectors.joining());
+        return parts(data).stream()
+                .findFirst()
+                .filter(type -> type.matches("[a-z0-9@.-]+"))
+                .map(type -> type + " " + data)
+                .orElse("");
+    }
+
+    /** Tells why nobody can log in with this key. */
+    static Optional<String> flaw(String line) {
+        return KEY.matcher(line)
+                .results()
+                .findFirst()
+                .flatMap(key -> {
+                    var type = key.group(1);
+                    var parts = parts(key.group(2));
+                    if (!PARTS.containsKey(type)) {
+                        return Optional.of(
+                                "current OpenSSH does not accept this type in authorized_keys. Create a key with ssh-keygen -t ed25519");
+                    }
+                    if (parts.size() != PARTS.get(type) || !parts.getFirst().equals(type)) {
+                        return Optional.of(
+                                "the key is truncated or damaged and will not work. Copy the whole line from the .pub file again");
+                    }
+                    return Optional.of(
+                                    "several keys are on one line, and only the first is used. Put each key in a separate list entry")
+                            .filter(_ ->
+                                    KEY.matcher(line.substring(key.end()))
+                                            .results()
+                                            .anyMatch(next -> next.group(2).startsWith("AAAA")));
+                });
+    }
+
+    /** Splits a key's data; empty if it is malformed. */
+    private static List<String> parts(String base64) {
+        try {
+            var data = ByteBuffer.wrap(Base64.getDecoder().decode(base64));
+            var parts = new ArrayList<String>();
+            while (data.hasRemaining()) {
+                int length = data.getInt();
+                parts.add(
+                        StandardCharsets.ISO_8859_1
+                                .decode(data.slice(data.position(), length))
+                                .toString());
+                data.position(data.position() + length);
+            }
+            return base64.length() % 4 == 0 ? parts : List.of();
+        } catch (IllegalArgumentException
+                | IndexOutOfBoundsException
+                | BufferUnderflowException _) {
+            return List.of();
+        }
+    }
+}

@@ -1,0 +1,139 @@
+package dev.belay.spec;
+
+import dev.belay.input.Fields;
+import java.io.StringReader;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.yaml.snakeyaml.LoaderOptions;
+import org.yaml.snakeyaml.Yaml;
+import org.yaml.snakeyaml.error.MarkedYAMLException;
+import org.yaml.snakeyaml.error.YAMLException;
+import org.yaml.snakeyaml.nodes.MappingNode;
+import org.yaml.snakeyaml.nodes.Node;
+import org.yaml.snakeyaml.nodes.ScalarNode;
+
+/**
+ * Checks user data and network configuration as cloud-init reads them. It ignores what it cannot
+ * use, and tells nobody.
+ */
+final class UserData {
+    /** Headers whose content is not checked; the last four are those of Cloudbase-Init. */
+    private static final List<String> UNCHECKED =
+            List.of(
+                    "#include",
+                    "#cloud-boothook",
+                    "#part-handler",
+                    "#cloud-config-archive",
+                    "#cloud-config-jsonp",
+                    "## template: jinja",
+                    "#ps1",
+                    "rem cmd",
+                    "<powershell>",
+                    "<script>");
+
+    private UserData() {}
+
+    /** Returns the text without what precedes its header; empty, and a fault, if it has none. */
+    static Optional<String> read(Fields fields, String written) {
+        var text = written.replaceFirst("^\uFEFF", "").stripLeading();
+        if (Stream.concat(UNCHECKED.stream(), Stream.of("#", "content-type:", "mime-version:"))
+                .anyMatch(text.toLowerCase(Locale.ROOT)::startsWith)) {
+            return Optional.of(text);
+        }
+        fields.fault(
+                "userData", "must begin with #cloud-config or #!, otherwise cloud-init ignores it");
+        return Optional.empty();
+    }
+
+    /** Tells what cloud-init will ignore, and how to fix that. */
+    static Optional<String> flaw(String text) {
+        var lower = text.toLowerCase(Locale.ROOT);
+        var first = lower.lines().findFirst().orElse("");
+        if (UNCHECKED.stream().anyMatch(lower::startsWith)) {
+            return Optional.empty();
+        }
+        if (!lower.startsWith("#")) {
+            return Optional.of("cloud-init ignores it. Add the header MIME-Version: 1.0")
+                    .filter(_ -> !lower.contains("mime-version:"));
+        }
+        if (first.matches("#cloud-config\\s+[^\\s#].*")
+                || (first.startsWith("#!") && text.strip().lines().count() == 1)) {
+            return Optional.of(
+                    "the content is on the header line, so cloud-init ignores it. Use 'userData: |' instead of '>'");
+        }
+        if (first.startsWith("#!")) {
+            return Optional.of(
+                            "a script with Windows line endings does not run. Convert it with dos2unix")
+                    .filter(_ -> lower.startsWith(first + "\r"));
+        }
+        if (!first.startsWith("#cloud-config")) {
+            return Optional.of(
+                    "cloud-init ignores it. Its first line must be exactly #cloud-config, or #! for a script; put comments below");
+        }
+        return yaml(
+                text,
+                keys ->
+                        Optional.of(
+                                        "cloud-init ignores 'network' in user data. Use cloudInit.address and gateway, or cloudInit.networkConfig")
+                                .filter(_ -> keys.containsKey("network")));
+    }
+
+    /** Tells why a network configuration cannot work. */
+    static Optional<String> networkFault(String text) {
+        return yaml(
+                text,
+                top -> {
+                    var keys = top.get("network") instanceof MappingNode inner ? keys(inner) : top;
+                    boolean isValid =
+                            scalar(keys, "config").equals("disabled")
+                                    || (scalar(keys, "version").equals("1")
+                                            && keys.containsKey("config"))
+                                    || (scalar(keys, "version").equals("2")
+                                            && keys.containsKey("ethernets"));
+                    return Optional.of(
+                                    "expected 'version: 2' with 'ethernets', or 'version: 1' with 'config'")
+                            .filter(_ -> !isValid);
+                });
+    }
+
+    /** Parses without building objects or expanding aliases. */
+    private static Optional<String> yaml(
+            String text, Function<Map<String, Node>, Optional<String>> check) {
+        try {
+            return switch (new Yaml(new LoaderOptions()).compose(new StringReader(text))) {
+                case null -> check.apply(Map.of());
+                case MappingNode mapping -> check.apply(keys(mapping));
+                default ->
+                        Optional.of(
+                                "cloud-init ignores it. Use 'key: value' lines, with a space after the colon");
+            };
+        } catch (YAMLException e) {
+            var where =
+                    e instanceof MarkedYAMLException marked && marked.getProblemMark() != null
+                            ? " on line " + (marked.getProblemMark().getLine() + 1)
+                            : "";
+            return Optional.of(
+                    "invalid YAML, so cloud-init ignores it. Check its indentation and quotes"
+                            + where);
+        }
+    }
+
+    private static Map<String, Node> keys(MappingNode mapping) {
+        var keys = new HashMap<String, Node>();
+        for (var entry : mapping.getValue()) {
+            if (entry.getKeyNode() instanceof ScalarNode key) {
+                keys.put(key.getValue(), entry.getValueNode());
+            }
+        }
+        return keys;
+    }
+
+    private static String scalar(Map<String, Node> keys, String key) {
+        return keys.get(key) instanceof ScalarNode value ? value.getValue() : "";
+    }
+}

@@ -1,0 +1,41 @@
+package dev.belay.tls;
+
+import dev.belay.feature.access.Secrets;
+import java.math.BigInteger;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.security.cert.Certificate;
+import java.security.cert.CertificateEncodingException;
+import java.util.Arrays;
+import java.util.Locale;
+
+/**
+ * Tells a certificate from all others, and is short enough for people to compare. Nobody can make
+ * another certificate with the same one.
+ *
+ * @param letters of SHA-256, its first half
+ */
+public record Fingerprint(String letters) {
+    private static final int BYTES = 16;
+
+    public static Fingerprint of(Certificate certificate) {
+        try {
+            var hash = MessageDigest.getInstance("SHA-256").digest(certificate.getEncoded());
+            return new Fingerprint(
+                    new BigInteger(1, Arrays.copyOf(hash, BYTES)).toString(Character.MAX_RADIX));
+        } catch (NoSuchAlgorithmException | CertificateEncodingException e) {
+            throw new IllegalStateException(
+                    "Cannot compute the certificate's SHA-256 fingerprint", e);
+        }
+    }
+
+    /** Reads it however somebody has typed it. */
+    public static Fingerprint typed(String text) {
+        return new Fingerprint(text.replace("-", "").strip().toLowerCase(Locale.ROOT));
+    }
+
+    @Override
+    public String toString() {
+        return Secrets.inGroups(letters);
+    }
+}

@@ -1,0 +1,91 @@
+package dev.belay.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.belay.model.ServerName;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Objects;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** A fence agent in a node's configuration file. */
+class FenceAgentSettingsTest {
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    Path folder;
+
+    @Test
+    void whatItsOperatorWroteReachesTheAgentAsItIs() throws IOException {
+        var agent =
+                load(
+                        """
+                        program = /usr/sbin/fence_ipmilan
+                        options {
+                          ip = 10.0.1.11, password = 0123, version = 1.50, big = 1e3, long = 12345678901234567890
+                          lanplus = 1, ssl = yes, secure = true, plug = 007 a, "odd.name" = "a = b", id = 0x1F, less = -0
+                        }
+                        """);
+
+        assertThat(agent.options())
+                .containsExactlyInAnyOrderEntriesOf(
+                        Map.ofEntries(
+                                Map.entry("ip", "10.0.1.11"),
+                                Map.entry("password", "0123"),
+                                Map.entry("version", "1.50"),
+                                Map.entry("big", "1e3"),
+                                Map.entry("long", "12345678901234567890"),
+                                Map.entry("lanplus", "1"),
+                                Map.entry("ssl", "yes"),
+                                Map.entry("secure", "true"),
+                                Map.entry("plug", "007 a"),
+                                Map.entry("odd.name", "a = b"),
+                                Map.entry("id", "0x1F"),
+                                Map.entry("less", "-0")));
+    }
+
+    @Test
+    void mostAgentsGetTheTimeThatTheyTake() throws IOException {
+        assertThat(load("program = /bin/true").timeout()).isEqualTo(Duration.ofSeconds(60));
+        assertThat(load("program = /bin/true, timeout = 3m").timeout())
+                .isEqualTo(Duration.ofMinutes(3));
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "timeout = 20s                                  | belay.fencing.agents.alpha.program",
+                "program = \"\"                                 | belay.fencing.agents.alpha.program",
+                "program = /bin/true, ip = 10.0.0.1             | belay.fencing.agents.alpha.ip",
+                "program = /bin/true, timeout = 0s              | belay.fencing.agents.alpha.timeout",
+                "program = /bin/true, options { plug = [1, 2] } | belay.fencing.agents.alpha.options.plug"
+            })
+    void whatCannotBeMeantIsRefusedWithItsPath(String agent, String path) {
+        assertThatThrownBy(() -> load(agent))
+                .isInstanceOf(BadConfiguration.class)
+                .hasMessageContainingAll("node.conf", path);
+    }
+
+    private FenceAgentSettings load(String agent) throws IOException {
+        var file = folder.resolve("node.conf");
+        Files.writeString(
+                file,
+                """
+                belay.node.name = alpha
+                belay.cluster.nodes = [ { name = alpha, address = 127.0.0.1, role = server } ]
+                belay.fencing.agents.alpha {
+                %s
+                }
+                """
+                        .formatted(agent));
+        return Objects.requireNonNull(
+                NodeSettings.load(file).fenceAgents().agents().get(new ServerName("alpha")));
+    }
+}

@@ -1,0 +1,47 @@
+package dev.belay.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.typesafe.config.ConfigFactory;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class KnownKeysTest {
+    /** A new setting needs a line there, or nobody could use it. */
+    @Test
+    void allSettingsAreKnownAndNoOthers() {
+        var defaults = ConfigFactory.parseResources("belay-defaults.conf").resolve();
+
+        assertThat(
+                        defaults.getConfig("belay").entrySet().stream()
+                                .map(entry -> entry.getKey())
+                                .filter(key -> !KnownKeys.isStructured(key))
+                                .collect(Collectors.toSet()))
+                .isEqualTo(KnownKeys.single());
+    }
+
+    @Test
+    void eachDefaultIsWhatItsSettingMayBe() {
+        var defaults = ConfigFactory.parseResources("belay-defaults.conf").resolve();
+
+        for (var key : KnownKeys.single()) {
+            assertThat(KnownKeys.form(key).orElseThrow().fault(defaults.getString("belay." + key)))
+                    .as(key)
+                    .isEmpty();
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "leases.duration, lease.duration",
+        "http.tokenFile, http.token-file",
+        "node.data_dir, node.data-dir",
+        "memory-mib, server.memory-mib",
+        "uplink, uplinks"
+    })
+    void aMistypedKeyLeadsToTheRightOne(String typed, String right) {
+        assertThat(KnownKeys.meant(typed)).contains("belay." + right);
+    }
+}

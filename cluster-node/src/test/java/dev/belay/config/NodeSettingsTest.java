@@ -1,0 +1,126 @@
+package dev.belay.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class NodeSettingsTest {
+    @TempDir private Path folder;
+
+    private NodeSettings load(String own) throws IOException {
+        var file = folder.resolve("node.conf");
+        Files.writeString(
+                file,
+                """
+                belay.node.name = alpha
+                belay.cluster.nodes = [ { name = alpha, address = 127.0.0.1, role = server } ]
+                %s
+                """
+                        .formatted(own));
+        return NodeSettings.load(file);
+    }
+
+    @Test
+    void theDefaultsAreGood() throws IOException {
+        assertThat(load("").silence()).isLessThan(Duration.ofSeconds(1));
+    }
+
+    @Test
+    void silenceIsNoticedWellBeforeALeaseIsOver() throws IOException {
+        assertThat(load("belay.lease.duration = 6s, belay.lockstep.silence = 3s").silence())
+                .isEqualTo(Duration.ofSeconds(3));
+        assertThatThrownBy(() -> load("belay.lease.duration = 6s, belay.lockstep.silence = 3001ms"))
+                .isInstanceOf(BadConfiguration.class)
+                .hasMessageContainingAll("belay.lockstep.silence", "3001 ms", "6000 ms");
+    }
+
+    @Test
+    void someVmsStartAtATimeWhateverTheMachine() throws IOException {
+        assertThat(load("").startsAtOnce()).isPositive();
+        assertThat(load("belay.server.starts-at-once = 7").startsAtOnce()).isEqualTo(7);
+    }
+
+    @Test
+    void uplinksAreNamedByBridge() throws IOException {
+        assertThat(load("").uplinks()).isEmpty();
+        assertThat(load("belay.uplinks { br0 = eth0, \"br.7\" = bond0.7 }").uplinks())
+                .isEqualTo(Map.of("br0", "eth0", "br.7", "bond0.7"));
+    }
+
+    @Test
+    void disksLieWithTheOtherDataUnlessTheyHaveAFolderOfTheirOwn() throws IOException {
+        assertThat(load("belay.node.data-dir = /srv/node").disksDir())
+                .isEqualTo(Path.of("/srv/node"));
+        assertThat(load("belay.node.disks-dir = /srv/disks/").disksDir())
+                .isEqualTo(Path.of("/srv/disks"));
+        // Another disk may be mounted there.
+        assertThat(load("belay.node.disks-dir = /var/lib/belay/disks").disksDir())
+                .isEqualTo(Path.of("/var/lib/belay/disks"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "/var/lib/belay",
+                "/var/lib/belay/x/..",
+                "/var/lib",
+                "/var/lib/belay/journal",
+                "/var/lib/belay/journal/raft",
+                "/var/lib/belay/legs",
+                "disks"
+            })
+    void aFolderThatIsTheJournalsOrHoldsItIsNotForDisks(String disks) {
+        assertThatThrownBy(() -> load("belay.node.disks-dir = \"" + disks + "\""))
+                .isInstanceOf(BadConfiguration.class)
+                .hasMessageContainingAll("belay.node.disks-dir", "must be");
+    }
+
+    @Test
+    void aClusterHasSoManyNodesAtMost() {
+        var nodes =
+                IntStream.rangeClosed(1, 101)
+                        .mapToObj(i ->
+                                "{ name = node-%d, address = 10.0.0.%d, role = server, voter = %s }"
+                                        .formatted(i, i, i <= 3))
+                        .collect(Collectors.joining(", "));
+
+        assertThatThrownBy(() -> load("belay.cluster.nodes = [" + nodes + "]"))
+                .isInstanceOf(BadConfiguration.class)
+                .hasMessageContainingAll("at most 100 nodes", "101 are listed");
+    }
+
+    @Test
+    void gatewaysAreNamedByBridge() throws IOException {
+        assertThat(load("belay.gateways { br0 = 192.0.2.1 }").gateways())
+                .containsExactly(Map.entry("br0", "192.0.2.1"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "belay.lockstep.silence = 0ms",
+                "belay.lockstep.checkpoint-delay-min = 10s",
+                "belay.server.starts-at-once = -1",
+                "belay.gateways.br0 = gateway.example.org",
+                "belay.gateways.br0 = 192.0.2.256",
+                "belay.lockstep.preflight = maybe",
+                "belay.lockstep.silense = 1s",
+                "belay.uplinks { br0 = ../eth0 }",
+                "belay.uplinks { br0 = [eth0, eth1] }",
+                "belay.uplinks { br0 = a-name-that-is-too-long }"
+            })
+    void whatCannotBeMeantIsRefused(String setting) {
+        assertThatThrownBy(() -> load(setting)).isInstanceOf(BadConfiguration.class);
+    }
+}

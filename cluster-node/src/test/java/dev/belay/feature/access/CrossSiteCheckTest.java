@@ -1,0 +1,206 @@
+package dev.belay.feature.access;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.admin.Admin.NodeInfo;
+import dev.belay.http.Endpoint;
+import dev.belay.http.Gate;
+import dev.belay.http.Problem;
+import dev.belay.http.TestNode;
+import dev.belay.http.Token;
+import dev.belay.model.ServerName;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import javax.net.ssl.SSLContext;
+import org.apache.pekko.http.javadsl.model.HttpMethod;
+import org.apache.pekko.http.javadsl.model.HttpMethods;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.headers.RawHeader;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A page that somebody has open changes nothing here, and learns nothing. */
+class CrossSiteCheckTest {
+    private static final String TOKEN = "0123456789abcdef";
+    private static final Gate OPEN = new Gate(Optional.empty());
+
+    private static final NodeInfo ALPHA =
+            new NodeInfo(
+                    new ServerName("alpha"),
+                    "server",
+                    "alpha.cluster.example",
+                    "https://Belay.example.org:8443/api",
+                    true,
+                    true,
+                    "up",
+                    Optional.empty(),
+                    List.of(),
+                    Optional.empty(),
+                    Optional.empty(),
+                    List.of(),
+                    Optional.empty());
+
+    /** Where this machine's own files are. */
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path root;
+
+    private Optional<Problem> refusal(
+            Optional<SSLContext> tls, HttpMethod method, String host, String origin) {
+        var request = HttpRequest.create("/api/v1/vms").withMethod(method);
+        if (!host.isEmpty()) {
+            request = request.addHeader(RawHeader.create("Host", host));
+        }
+        if (!origin.isEmpty()) {
+            request = request.addHeader(RawHeader.create("Origin", origin));
+        }
+        return new CrossSiteCheck(new Endpoint("127.0.0.1", 7350, OPEN, tls), List.of(ALPHA), root)
+                .refusal(request);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "'', true",
+        "127.0.0.1:7350, true",
+        "192.0.2.1, true",
+        "[::1]:7350, true",
+        "localhost:7350, true",
+        "LocalHost., true",
+        "alpha:7350, true",
+        "alpha.cluster.example, true",
+        "belay.example.org:7350, true",
+        "other.example.org, false",
+        "alpha.other.example:7350, false",
+        "127.0.0.1.other.example, false",
+        "10.1, false",
+        "alpha.localhost, true"
+    })
+    void onlyByItsOwnNamesIsANodeAsked(String host, boolean answered) {
+        assertThat(refusal(Optional.empty(), HttpMethods.GET, host, "").isEmpty())
+                .isEqualTo(answered);
+    }
+
+    /** Operators have names from there that no setting of Belay has. */
+    @ParameterizedTest
+    @CsvSource({
+        "kvm7:7350, true",
+        "kvm7.example.net, true",
+        "KVM7.lan, true",
+        "alpha.corp.example, true",
+        "bravo.corp.example, false",
+        "vms.example.net, true",
+        "ads.example, false",
+        "example.net, false"
+    })
+    void theMachinesOwnFilesTellItsOtherNames(String host, boolean answered) throws IOException {
+        write("proc/sys/kernel/hostname", "kvm7\n");
+        write(
+                "etc/hosts",
+                """
+                127.0.0.1 localhost ads.example
+                127.0.1.1 kvm7.example.net kvm7  # as Debian has it
+                10.0.0.11 vms.example.net alpha.cluster.example
+                """);
+        write("etc/resolv.conf", "nameserver 10.0.0.1\nsearch lan corp.example.\n");
+
+        assertThat(refusal(Optional.empty(), HttpMethods.GET, host, "").isEmpty())
+                .isEqualTo(answered);
+    }
+
+    private void write(String file, String text) throws IOException {
+        Files.createDirectories(root.resolve(file).getParent());
+        Files.writeString(root.resolve(file), text);
+    }
+
+    @Test
+    void itsCertificateSaysByWhichNamesANodeIsAsked() throws Exception {
+        var tls = Optional.of(SSLContext.getDefault());
+
+        assertThat(refusal(tls, HttpMethods.GET, "other.example.org", "")).isEmpty();
+        assertThat(refusal(tls, HttpMethods.POST, "alpha", "https://other.example")).isPresent();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "'', true",
+        "http://alpha:7350, true",
+        "https://ALPHA:7350, true",
+        "https://belay.example.org:8443, true",
+        "http://alpha, false",
+        "http://alpha:3000, false",
+        "http://other.example, false",
+        "http://other.example/alpha:7350, false",
+        "chrome-extension://abcdef, false",
+        "null, false"
+    })
+    void onlyItsOwnPagesGiveOrders(String origin, boolean taken) {
+        for (var order : List.of(HttpMethods.POST, HttpMethods.PUT, HttpMethods.DELETE)) {
+            assertThat(refusal(Optional.empty(), order, "alpha:7350", origin).isEmpty())
+                    .as("%s", order)
+                    .isEqualTo(taken);
+        }
+        assertThat(refusal(Optional.empty(), HttpMethods.GET, "alpha:7350", origin))
+                .as("no page can read the answer")
+                .isEmpty();
+    }
+
+    /** That a real request has these headers, whatever the server makes of them. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "Host: 127.0.0.1\r\nOrigin: http://other.example",
+                "Host: 127.0.0.1\r\nOrigin: null",
+                "Host: 127.0.0.1\r\nOrigin: chrome-extension://abcdef",
+                "Host: other.example",
+                "Host: other.example\r\nOrigin: http://other.example"
+            })
+    void whatSuchAPageSendsChangesNothing(String headers, @TempDir Path folder) throws Exception {
+        var token = Token.read(Files.writeString(folder.resolve("token"), TOKEN));
+        try (var node = new TestNode(new Gate(Optional.of(token)), Optional.empty())) {
+            assertThat(send(node, headers)).contains(" 403 ", "urn:belay:problem:foreign-page");
+            assertThat(node.admin.vms()).isEmpty();
+
+            assertThat(send(node, headers + "\r\nAuthorization: Bearer " + TOKEN))
+                    .as("no page knows the token")
+                    .contains(" 201 ");
+        }
+    }
+
+    /** Load balancers ask by names of their own, and need no more than that. */
+    @Test
+    void whoAsksByAnotherNameSeesThatANodeIsWellAndNoMore() throws IOException {
+        try (var node = new TestNode()) {
+            var answer = exchange(node, "GET /api/v1/health/ready", "Host: other.example", "");
+
+            assertThat(answer).contains(" 200 ").endsWith("{\"ready\":true}");
+        }
+    }
+
+    private static String send(TestNode node, String headers) throws IOException {
+        return exchange(
+                node,
+                "POST /api/v1/vms",
+                headers + "\r\nContent-Type: application/json",
+                TestNode.spec("web"));
+    }
+
+    private static String exchange(TestNode node, String what, String headers, String body)
+            throws IOException {
+        try (var socket = new Socket(InetAddress.getLoopbackAddress(), node.port())) {
+            var request =
+                    "%s HTTP/1.1\r\n%s\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s"
+                            .formatted(what, headers, body.length(), body);
+            socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
+            return new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        }
+    }
+}

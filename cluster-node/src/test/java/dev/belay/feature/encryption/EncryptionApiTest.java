@@ -1,0 +1,76 @@
+package dev.belay.feature.encryption;
+
+import static dev.belay.http.ProblemAssert.assertProblem;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.decision.encryption.Encryption.NodeKey;
+import dev.belay.decision.encryption.EncryptionInput;
+import dev.belay.http.FakeAdmin;
+import dev.belay.http.TestNode;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Encryption between the nodes, and the keys. */
+class EncryptionApiTest {
+    private static final String PATH = "/api/v1/cluster/encryption";
+    private static final String KEY = "A".repeat(43) + "=";
+
+    private final TestNode node = new TestNode();
+
+    @AfterEach
+    void close() {
+        node.close();
+    }
+
+    @Test
+    void itBeginsAndEndsAndEachNodeTellsHowFarItIs() {
+        assertThat(node.get(PATH).body().path("wanted").asBoolean(true)).isFalse();
+        assertThat(node.post(PATH).body().path("wanted").asBoolean()).isTrue();
+        var told = new NodeKey(FakeAdmin.ALPHA, "10.0.0.11", KEY, true, false);
+        assertThat(node.admin.request(new EncryptionInput.Tell(told), Optional.empty()))
+                .isCompleted();
+
+        var nodes = node.get(PATH).body().path("nodes");
+        assertThat(nodes.valueStream().map(JsonNode::toString))
+                .contains(
+                        "{\"name\":\"alpha\",\"reachable\":true,\"key\":\"%s\",\"encrypted\":true,\"closed\":false}"
+                                .formatted(KEY));
+        assertThat(nodes.valueStream().filter(other -> other.path("key").isNull()))
+                .as("those that have told none")
+                .hasSize(nodes.size() - 1);
+        assertThat(node.send("DELETE", PATH, "", "").body().path("wanted").asBoolean(true))
+                .isFalse();
+    }
+
+    @Test
+    void aKeyIsRenewedOnlyWhileAllNodesCanGetToKnowIt() {
+        var told = new NodeKey(FakeAdmin.ALPHA, "10.0.0.11", KEY, true, false);
+        assertThat(node.admin.request(new EncryptionInput.Tell(told), Optional.empty()))
+                .isCompleted();
+
+        assertProblem(node.post("/api/v1/servers/nobody/new-key"), 404, "server-not-found");
+        assertProblem(
+                node.post("/api/v1/servers/alpha/new-key"), 409, "conflict", "unreachable: beta");
+        assertThat(node.admin.encryption().renewals()).isEmpty();
+
+        node.admin.betaAnswers = true;
+        assertThat(node.post("/api/v1/servers/alpha/new-key").status()).isEqualTo(200);
+        assertThat(node.admin.encryption().renewals()).containsExactly(FakeAdmin.ALPHA);
+    }
+
+    @Test
+    void onlyANodeThatIsOffCanHaveLostItsKey() {
+        assertProblem(
+                node.send("DELETE", PATH + "?lostKey=alpha", "", ""),
+                409,
+                "conflict",
+                "alpha is reachable");
+        assertProblem(
+                node.send("DELETE", PATH + "?lostKey=nobody", "", ""), 404, "server-not-found");
+        node.admin.alphaAnswers = false;
+
+        assertThat(node.send("DELETE", PATH + "?lostKey=alpha", "", "").status()).isEqualTo(200);
+    }
+}

@@ -1,0 +1,52 @@
+package dev.belay.feature.membership;
+
+import static dev.belay.http.ProblemAssert.assertProblem;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.http.TestNode;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Tokens for machines that join, and nodes that leave. */
+class MembershipApiTest {
+    private final TestNode node = new TestNode();
+
+    @AfterEach
+    void close() {
+        node.close();
+    }
+
+    @Test
+    void whereTheConfigurationHasTheListNobodyIsInvited() {
+        assertProblem(node.post("/api/v1/servers"), 422, "unsupported", "cluster.nodes");
+        assertProblem(
+                node.send("DELETE", "/api/v1/servers/beta", "", ""),
+                422,
+                "unsupported",
+                "cluster.nodes");
+    }
+
+    @Test
+    void eachTicketHasATokenOfItsOwnWhichTheListDoesNotKeep() {
+        node.admin.found();
+
+        var one = node.post("/api/v1/servers");
+        var other = node.post("/api/v1/servers");
+
+        assertThat(one.status()).isEqualTo(201);
+        var token = one.body().path("token").asText();
+        assertThat(token).matches("[0-9a-z]{20,26}");
+        assertThat(other.body().path("token").asText()).isNotEqualTo(token);
+        assertThat(node.admin.roster.toString()).doesNotContain(token);
+    }
+
+    @Test
+    void aServerThatMayRunVmsStays() {
+        node.admin.found();
+
+        assertProblem(
+                node.send("DELETE", "/api/v1/servers/alpha", "", ""), 409, "conflict", "only node");
+        assertProblem(
+                node.send("DELETE", "/api/v1/servers/nobody", "", ""), 404, "server-not-found");
+    }
+}

@@ -1,0 +1,79 @@
+package dev.belay.feature.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
+import dev.belay.http.TestNode;
+import dev.belay.model.VmName;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** The dashboard and the alert rules that come with Belay ask for nothing that no node tells. */
+class MonitoringFilesTest {
+    private static final Path FOLDER = Path.of("../deployment/package");
+    private static final Pattern METRIC = Pattern.compile("\\bbelay_[a-z_]+\\b");
+
+    private final TestNode node = new TestNode();
+
+    @AfterEach
+    void close() {
+        node.close();
+    }
+
+    /** Those of a cluster in which everything has happened: others have no figures. */
+    private Set<String> told() {
+        node.create("web");
+        node.admin.loseAlpha(new VmName("web"));
+        node.admin.sickenAlpha();
+        return node.get("/api/v1/metrics")
+                .raw()
+                .body()
+                .lines()
+                .filter(line -> !line.startsWith("#"))
+                .map(line -> line.split("[{ ]", 2)[0])
+                .collect(Collectors.toSet());
+    }
+
+    private static List<String> expressions(JsonNode file) {
+        return file.findValuesAsText("expr");
+    }
+
+    private void assertTold(List<String> expressions) {
+        var asked =
+                expressions.stream()
+                        .flatMap(expression -> METRIC.matcher(expression).results())
+                        .map(found -> found.group())
+                        .toList();
+        assertThat(asked).hasSizeGreaterThanOrEqualTo(expressions.size());
+        assertThat(told()).containsAll(asked);
+    }
+
+    @Test
+    void eachMetricOfTheDashboardIsThere() throws IOException {
+        var dashboard =
+                new ObjectMapper()
+                        .readTree(Files.readString(FOLDER.resolve("belay-dashboard.json")));
+
+        assertThat(dashboard.path("panels").findValuesAsText("title")).doesNotHaveDuplicates();
+        assertThat(expressions(dashboard)).hasSameSizeAs(dashboard.path("panels"));
+        assertTold(expressions(dashboard));
+    }
+
+    @Test
+    void eachMetricOfTheAlertRulesIsThere() throws IOException {
+        var rules =
+                new YAMLMapper().readTree(Files.readString(FOLDER.resolve("belay-alerts.yaml")));
+
+        assertThat(rules.findValuesAsText("alert")).hasSameSizeAs(expressions(rules)).isNotEmpty();
+        assertTold(expressions(rules));
+    }
+}

@@ -1,0 +1,149 @@
+package dev.belay.feature.status;
+
+import static dev.belay.http.ProblemAssert.assertProblem;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.http.FakeAdmin;
+import dev.belay.http.TestNode;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.charset.StandardCharsets;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** The cluster at one glance; that answers are as described is checked with each. */
+@Timeout(300)
+class OverviewApiTest {
+    private final TestNode node = new TestNode();
+
+    @AfterEach
+    void close() {
+        node.close();
+    }
+
+    @Test
+    void allThatAPageShowsComesInOneAnswer() {
+        node.create("web");
+
+        var overview = node.get("/api/v1/overview").body();
+
+        assertThat(overview.path("node").asText()).isEqualTo("alpha");
+        assertThat(overview.at("/status/scope").asText()).isEqualTo("1 VM, 2 servers");
+        assertThat(overview.path("nodes").findValuesAsText("name"))
+                .containsExactly("alpha", "beta", "gamma");
+        assertThat(overview.at("/nodes/0/ifItDies").asText()).isEqualTo("1 VM would restart");
+        assertThat(overview.at("/vms/0/condition").asText()).isEqualTo("PROTECTED");
+        assertThat(overview.at("/vms/0/primary").asText()).isEqualTo("alpha");
+    }
+
+    @Test
+    void whatChangedIsThereAtOnce() {
+        node.create("web");
+        node.get("/api/v1/overview");
+        node.post("/api/v1/vms/web/stop?kill=true");
+
+        var overview = node.get("/api/v1/overview").body();
+
+        assertThat(overview.at("/vms/0/condition").asText()).isEqualTo("OFF");
+        assertThat(overview.at("/status/sentence").asText()).startsWith("No VMs");
+    }
+
+    @Test
+    void aNodeThatMayBeCutOffSaysSo() {
+        node.admin.cutOff = true;
+
+        var answer = node.get("/api/v1/concerns");
+
+        assertThat(answer.raw().headers().firstValue("Belay-Current")).hasValue("false");
+        assertThat(answer.body().path("health").asText()).isEqualTo("UNKNOWN");
+        assertThat(answer.body().at("/concerns/0/id").asText()).isEqualTo("votes/cluster");
+    }
+
+    @Test
+    void aForecastIsOfANodeThatIsThere() {
+        node.create("web");
+
+        var fate = node.get("/api/v1/servers/alpha/what-if").body().at("/fates/0");
+
+        assertThat(fate.path("outcome").asText()).isEqualTo("BOOTS");
+        assertThat(fate.path("server").asText()).isEqualTo("beta");
+        assertThat(node.admin.vms()).as("nothing is done").hasSize(1);
+        assertProblem(node.get("/api/v1/servers/omega/what-if"), 404, "server-not-found", "omega");
+    }
+
+    @Test
+    void aDrillShowsForecastAndMeasurementSideBySide() {
+        var path = "/api/v1/servers/alpha/drill";
+        assertThat(node.get(path).body().path("stage").isNull()).isTrue();
+        node.create("web");
+
+        assertThat(node.post(path).status()).isEqualTo(202);
+        var cut = node.get(path).body();
+        var over = node.get(path).body();
+
+        assertThat(cut.path("stage").asText()).isEqualTo("CUT");
+        assertThat(over.path("stage").asText()).isEqualTo("BACK");
+        assertThat(over.path("asForecast").asBoolean()).isTrue();
+        assertThat(over.at("/vms/0/forecast/outcome").asText()).isEqualTo("BOOTS");
+        assertThat(over.at("/vms/0/measured/outcome").asText()).isEqualTo("BOOTS");
+        assertThat(over.at("/vms/0/measured/server").asText()).isEqualTo("beta");
+    }
+
+    @Test
+    void aDrillIsRefusedThatWouldKeepAVmDown() {
+        node.send(
+                "POST",
+                "/api/v1/vms",
+                "application/json",
+                TestNode.spec("web")
+                        .replace("\"nics\"", "\"placement\": {\"only\": [\"alpha\"]}, \"nics\""));
+
+        assertProblem(node.post("/api/v1/servers/alpha/drill"), 409, "conflict", "web stays down");
+        assertProblem(node.post("/api/v1/servers/gamma/drill"), 404, "server-not-found", "witness");
+    }
+
+    @Test
+    void aPageIsToldWhenToLookAgainAndThatTheNodeIsThere() throws Exception {
+        var request = HttpRequest.newBuilder(node.uri().resolve("/api/v1/changes")).build();
+        try (var body = node.client.send(request, BodyHandlers.ofInputStream()).body();
+                var lines =
+                        new BufferedReader(new InputStreamReader(body, StandardCharsets.UTF_8))) {
+            var first = next(lines);
+            assertThat(next(lines)).as("a sign of life").isEqualTo(first);
+            node.admin.feed.append("vm|web", new VmEvent.VmStopped(FakeAdmin.START));
+            assertThat(next(lines)).isNotEqualTo(first).contains("\"current\":true");
+        }
+    }
+
+    private static String next(BufferedReader lines) throws Exception {
+        var line = lines.readLine();
+        while (!line.startsWith("data:")) {
+            line = lines.readLine();
+        }
+        return line;
+    }
+
+    @Test
+    void metricsTellTheSameStory() {
+        node.create("web");
+
+        assertThat(node.get("/api/v1/metrics").raw().body())
+                .contains(
+                        "belay_vm_up{vm=\"web\"} 1",
+                        "belay_vm_protected{vm=\"web\"} 1",
+                        "belay_vm_failovers_total{vm=\"web\"} 0",
+                        "belay_concerns{kind=\"server\",urgency=\"soon\"} 1",
+                        "belay_lease_renewal_seconds_bucket{le=\"0.005\"} 1",
+                        "belay_lease_renewal_seconds_bucket{le=\"+Inf\"} 2",
+                        "belay_journal_append_seconds_count 0");
+
+        node.admin.cutOff = true;
+        assertThat(node.get("/api/v1/metrics").raw().body())
+                .as("old figures")
+                .doesNotContain("belay_vm_up{");
+    }
+}

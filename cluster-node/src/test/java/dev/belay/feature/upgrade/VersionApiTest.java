@@ -1,0 +1,50 @@
+package dev.belay.feature.upgrade;
+
+import static dev.belay.http.ProblemAssert.assertProblem;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.cluster.ClusterVersion;
+import dev.belay.http.TestNode;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Which versions there are, and the end of an update. */
+class VersionApiTest {
+    private final TestNode node = new TestNode();
+
+    @AfterEach
+    void close() {
+        node.close();
+    }
+
+    @Test
+    void anUpdateIsFinishedAtOnce() {
+        assertThat(node.get("/api/v1/cluster/version").body().toString())
+                .isEqualTo(
+                        "{\"version\":1,\"next\":2,\"since\":\"2026-11-01T12:00:00Z\",\"due\":\"2026-11-01T12:10:00Z\",\"nodes\":["
+                                + "{\"name\":\"alpha\",\"release\":\"0.3\",\"speaks\":[1,2]},"
+                                + "{\"name\":\"beta\",\"release\":\"0.3\",\"speaks\":[1,2]},"
+                                + "{\"name\":\"witness\",\"release\":null,\"speaks\":[]}],\"clusterId\":\"a\"}");
+
+        var answer = node.post("/api/v1/cluster/version/finish");
+
+        assertThat(answer.status()).isEqualTo(200);
+        assertThat(answer.body().path("version").asInt()).isEqualTo(ClusterVersion.NEWEST);
+        assertThat(answer.body().path("next").isNull()).isTrue();
+        assertThat(node.get("/api/v1/cluster/version").body()).isEqualTo(answer.body());
+    }
+
+    @Test
+    void anUpdateIsNotFinishedWhileANodeIsOld() {
+        node.admin.betaIsOld = true;
+
+        assertThat(node.get("/api/v1/cluster/version").body().path("nodes").path(1).toString())
+                .isEqualTo("{\"name\":\"beta\",\"release\":null,\"speaks\":[1]}");
+        assertProblem(
+                node.post("/api/v1/cluster/version/finish"),
+                409,
+                "conflict",
+                "beta has an older one");
+        assertThat(node.get("/api/v1/cluster/version").body().path("version").asInt()).isEqualTo(1);
+    }
+}

@@ -1,0 +1,55 @@
+package dev.belay.input;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.http.Query;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class PlainTextTest {
+    @ParameterizedTest
+    @CsvSource({
+        "'\\e[1;32mOK\\e[0m login:', 'OK login:'",
+        "'\\e]0;title\\aafter', after",
+        "'\\e]52;c;ZXZpbA==\\e\\\\after', after",
+        "'\\eP+q\\e\\\\after', after",
+        "'\\ecafter', after",
+        "'\\e(Bafter', after",
+        "'half an escape \\e', 'half an escape '",
+        "'be\\b\\0ll\\a', bell",
+        "'Grüße 日本 \\t|', 'Grüße 日本 \\t|'",
+        "'\\r\\nfirst\\r\\r\\n10 %\\r20 %', '\\nfirst\\n10 %\\n20 %'"
+    })
+    void aTerminalObeysNothingInIt(String written, String shown) {
+        assertThat(PlainText.lastLines(unescaped(written), 100))
+                .isEqualTo(unescaped(shown).stripTrailing() + "\n");
+    }
+
+    private static String unescaped(String text) {
+        return text.replace("\\\\", "\u0001")
+                .replace("\\e", "\u001b")
+                .replace("\\a", "\u0007")
+                .replace("\\b", "\b")
+                .replace("\\0", "\0")
+                .replace("\\r", "\r")
+                .replace("\\n", "\n")
+                .replace("\\t", "\t")
+                .replace("\u0001", "\\");
+    }
+
+    @Test
+    void whatARefusalQuotesSteersNoTerminal() {
+        var odd = "a\u001b\u009b\u0085\n\u2066\u2069b";
+        assertThat(Query.shown(odd + "\u202e")).isEqualTo("a??????b?");
+        assertThat(Fields.shown(odd + "\u202e"))
+                .isEqualTo("a??????b<the invisible character U+202E>");
+    }
+
+    @Test
+    void onlyTheLastLinesAreGiven() {
+        assertThat(PlainText.lastLines("one\ntwo\nthree\n\n\n", 2)).isEqualTo("two\nthree\n");
+        assertThat(PlainText.lastLines("", 2)).isEmpty();
+        assertThat(PlainText.lastLines("\n \u001b[2J\n", 2)).isEmpty();
+    }
+}

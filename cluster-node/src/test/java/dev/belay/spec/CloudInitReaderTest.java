@@ -1,0 +1,191 @@
+package dev.belay.spec;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+
+import dev.belay.decision.vm.life.VmLevels;
+import dev.belay.feature.vm.AddressConflicts;
+import dev.belay.http.Caller;
+import dev.belay.http.Json;
+import dev.belay.model.Level;
+import dev.belay.model.VmName;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class CloudInitReaderTest {
+    private static final String DATA = "AAAAC3NzaC1lZDI1NTE5AAAAI" + "A".repeat(43);
+    private static final String KEY = "ssh-ed25519 " + DATA;
+
+    private static SpecParser.Result parse(Map<String, ?> cloudInit) {
+        return SpecReader.read(
+                Json.MAPPER.valueToTree(
+                        Map.of(
+                                "name",
+                                "web",
+                                "memoryMiB",
+                                64,
+                                "kernel",
+                                "/k",
+                                "initrd",
+                                "/i",
+                                "nics",
+                                List.of(Map.of("bridge", "br0")),
+                                "cloudInit",
+                                cloudInit)));
+    }
+
+    private static String complaints(String field, String value) {
+        var result = parse(Map.of(field, value));
+        return result instanceof SpecParser.Parsed(var spec)
+                ? String.join(" ", CloudInitReader.warnings(spec))
+                : result.toString();
+    }
+
+    @Test
+    void ordinaryVariantsAreAccepted() {
+        for (var text :
+                List.of(
+                        "\n#cloud-config\na: b",
+                        "\uFEFF#cloud-config \r\na: &x [1]\r\nb: *x",
+                        "#cloud-config\n---\na: b",
+                        "#!/bin/sh\nid",
+                        "## template: jinja\n#cloud-config\n{% if x %}",
+                        "#include\nhttps://example.org/a",
+                        "#ps1_sysnative\ndir",
+                        "Content-Type: multipart/mixed\nMIME-Version: 1.0\n")) {
+            assertThat(complaints("userData", text)).as(text).isEmpty();
+        }
+        for (var text :
+                List.of(
+                        KEY,
+                        KEY + " ada at home\r\n# old\n" + KEY,
+                        "from=\"10.0.0.1\",no-pty " + KEY,
+                        "ssh-ed25519\t" + DATA,
+                        "---- BEGIN SSH2 PUBLIC KEY ----\nComment: a\\\nb\n"
+                                + DATA
+                                + "\n---- END SSH2 PUBLIC KEY ----")) {
+            assertThat(complaints("sshKeys", text)).as(text).isEmpty();
+        }
+        assertThat(complaints("networkConfig", "network:\n  version: 2\n  ethernets: {}"))
+                .isEmpty();
+    }
+
+    @Test
+    void whatTheGuestWouldIgnoreIsNamedWithItsRemedy() {
+        Map.of(
+                        "# web\n#cloud-config\na: b",
+                        "first line",
+                        "# cloud-config\na: b",
+                        "first line",
+                        "#cloud-config a: b",
+                        "userData: |",
+                        "#cloud-config\na:\n  - b\n - c",
+                        "line 4",
+                        "#cloud-config\na:b",
+                        "space",
+                        "#cloud-config\nnetwork: {}",
+                        "networkConfig",
+                        "#!/bin/sh\r\nid",
+                        "dos2unix")
+                .forEach((text, remedy) ->
+                        assertThat(complaints("userData", text))
+                                .contains("cloudInit.userData", remedy));
+        assertThat(complaints("sshKeys", "-----BEGIN OPENSSH PRIVATE KEY-----\nsecret"))
+                .contains("ssh-keygen -y")
+                .doesNotContain("secret");
+        assertThat(complaints("sshKeys", KEY + " a " + KEY)).contains("several keys");
+        assertThat(complaints("ssh_authorized_keys", KEY)).contains("use sshKeys");
+        assertThat(complaints("address", "192.0.2.7")).contains("/24");
+        assertThat(complaints("gateway", "192.0.2.1")).contains("cloudInit.address");
+        assertThat(complaints("networkConfig", "ethernets: {}")).contains("version: 2");
+        for (int length = 0; length < KEY.length(); length++) {
+            assertThat(complaints("sshKeys", KEY.substring(0, length))).contains("sshKeys");
+        }
+    }
+
+    @Test
+    void aStaticAddressSurvivesABackupsSpecification() {
+        var parsed =
+                (SpecParser.Parsed)
+                        parse(
+                                Map.of(
+                                        "address",
+                                        "192.0.2.7/24",
+                                        "gateway",
+                                        "192.0.2.1",
+                                        "dns",
+                                        "192.0.2.2, 192.0.2.3",
+                                        "refreshNetwork",
+                                        false));
+        assertThat(parsed.spec().address()).contains("192.0.2.7");
+        assertThat(parsed.spec().cloudNetwork().dns()).hasSize(2);
+        assertThat(SpecReader.read(SpecFields.of(parsed.spec()))).isEqualTo(parsed);
+    }
+
+    @Test
+    void noTextThrows() {
+        var random = new Random(44);
+        var pieces =
+                List.of(
+                        "\n", " ", ":", "- ", "[", "{", "&a ", "*a", "!!x ", "\"", "\\", "/",
+                        "AAAA", "////", "=", KEY, "network", "---");
+        for (int round = 0; round < 300; round++) {
+            var text =
+                    random.ints(random.nextInt(12), 0, pieces.size())
+                            .mapToObj(pieces::get)
+                            .collect(Collectors.joining());
+            Map.of(
+                            "userData",
+                            "#cloud-config\n",
+                            "sshKeys",
+                            "ssh-rsa ",
+                            "networkConfig",
+                            "",
+                            "address",
+                            "::1")
+                    .forEach((field, start) ->
+                            assertThatCode(() -> complaints(field, start + text))
+                                    .as(text)
+                                    .doesNotThrowAnyException());
+        }
+    }
+
+    @Test
+    void aStaticAddressCountsForDuplicatesAndForIpv6() {
+        var web = ((SpecParser.Parsed) parse(Map.of("address", "192.0.2.7/24"))).spec();
+        assertThat(
+                        AddressConflicts.warnings(
+                                web.withName(new VmName("clone")), Stream.of(web), Caller.ROOT))
+                .hasSize(1);
+        for (boolean dhcp : List.of(true, false)) {
+            var spec =
+                    ((SpecParser.Parsed)
+                                    parse(
+                                            Map.of(
+                                                    "networkConfig",
+                                                    "version: 2\nethernets: {e: {addresses: ['fd00::7/64'], dhcp4: %s}}"
+                                                            .formatted(dhcp))))
+                            .spec();
+            assertThat(VmLevels.unreachable(spec.at(Level.SYSTEM)).isEmpty()).isEqualTo(dhcp);
+        }
+    }
+
+    @Test
+    void typosInAStaticAddressAreFlagged() {
+        var gateway = Optional.of("192.0.2.1");
+        for (var good : List.of("192.0.2.7/24", "192.0.2.255/23", "198.51.100.7/32")) {
+            assertThat(CloudInitReader.subnetWarnings(good, gateway)).as(good).isEmpty();
+        }
+        for (var bad : List.of("192.0.2.0/24", "192.0.2.255/24", "192.0.2.130/25")) {
+            assertThat(CloudInitReader.subnetWarnings(bad, gateway))
+                    .singleElement()
+                    .asString()
+                    .contains(bad);
+        }
+    }
+}

@@ -1,0 +1,148 @@
+package dev.belay.spec;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.model.KernelBoot;
+import dev.belay.spec.SpecParser.Invalid;
+import dev.belay.spec.SpecParser.Malformed;
+import dev.belay.spec.SpecParser.Parsed;
+import dev.belay.spec.SpecParser.Syntax;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Files with the slips that people make, and files that were never meant for Belay. */
+class SpecTyposTest {
+    private static final String DISKS = "disks: [{name: root, kind: mirrored, sizeMiB: 64}]\n";
+    private static final String WEB = "name: web\nmemoryMiB: 64\n";
+
+    /** All that is told about a text that is wrong. */
+    private static String told(String text) {
+        return switch (SpecParser.parse(text, Syntax.YAML)) {
+            case Malformed(var why) -> why;
+            case Invalid(var faults) ->
+                    faults.stream()
+                            .map(fault -> fault.field() + ": " + fault.why())
+                            .collect(Collectors.joining("\n"));
+            case Parsed _, SpecParser.Several _ -> "nothing";
+        };
+    }
+
+    /** Each line: a file whose line ends are written as ;, and what names its slip. */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "name:web;memoryMiB:64 | after the colon on line 1; use name: web",
+                "name: web;disks:;  -name: root;   kind: mirrored | after the dash on line 3; use - name:",
+                "name: web;disks:;  - name: root;    kind: mirrored;   sizeMiB: 64 | line 5 is indented one space less",
+                "name: web;disks:;  - name: root;      kind: mirrored | line 4 is indented 2 spaces more",
+                "name: web;disks:;  - name: root;    kind: mirrored; nics: | line 5 is indented one space more",
+                "name: web; memoryMiB: 64 | line 2 is indented one space more than",
+                "```yaml;name: web;``` | line 1 contains a Markdown code fence",
+                "name: web;commandLine: quiet foo: bar | line 2 contains a second colon; put the value of commandLine",
+                "# Serveur\u00A0: Anne;name: web;disks:;  - name: root;   kind: mirrored | line 5 is indented one space less",
+            })
+    void theSlipIsNamedAndNotWhereTheParserStumbled(String file, String slip) {
+        assertThat(told(file.replace(';', '\n'))).contains(slip);
+    }
+
+    @Test
+    void aTextOfSeveralLinesEndsWithoutALineEnd() {
+        var spec =
+                SpecParser.parse(
+                        WEB.replace("name: web", "name: |\n  web")
+                                + "kernel: /k\ninitrd: /i\ncommandLine: >\n  console=ttyS0\n  quiet\n",
+                        Syntax.YAML);
+
+        assertThat(spec)
+                .isInstanceOfSatisfying(
+                        Parsed.class,
+                        parsed -> {
+                            assertThat(parsed.spec().name().value()).isEqualTo("web");
+                            assertThat(parsed.spec().boot())
+                                    .contains(new KernelBoot("/k", "/i", "console=ttyS0 quiet"));
+                        });
+        assertThat(told(WEB + "kernel: /k\ninitrd: /i\ncommandLine: |\n  a\n  b\n"))
+                .contains("> instead of |");
+    }
+
+    /** Each line: what is added to a VM with a disk, and a hint that can be followed. */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "memory: 2097152 | use memoryMiB: 2048 if you meant 2097152 KiB",
+                "memory: 2147483648 | use memoryMiB: 2048 if you meant 2147483648 bytes",
+                "memoryGB: 2 | use memoryMiB: 2048",
+                "cdrom: /srv/netinst.iso | use cdroms: [{name: install, image: /srv/netinst.iso}]",
+                "sockets: 2;cores: 4 | sockets: unknown field; use cpus: 8",
+                "placement: alpha | use placement: {only: [alpha]}",
+                "nics: [br0] | use nics: [{bridge: br0}]",
+            })
+    void hintsFitTheWholeFile(String added, String hint) {
+        assertThat(told(WEB + DISKS + added.replace(';', '\n'))).contains(hint);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "image: 'file:///srv/web.qcow2' | use /srv/web.qcow2",
+                "image: 'https://example.org/web.qcow2' | curl -fLo",
+                "image: 's3://images/web' | only file paths",
+                "file: /srv/web.qcow2 | use image: /srv/web.qcow2",
+                "size: 67108864 | use sizeMiB: 64 if you meant 67108864 bytes",
+            })
+    void hintsFitTheKindOfADisk(String field, String hint) {
+        var told = told(WEB + "disks: [{name: root, kind: mirrored, %s}]".formatted(field));
+
+        assertThat(told).contains(hint).hasLineCount(1);
+    }
+
+    @Test
+    void aPathInPlaceOfADiskIsOneFault() {
+        assertThat(told(WEB + "disks: [/srv/web.qcow2]"))
+                .hasLineCount(1)
+                .contains("use disks: [{name: root, kind: mirrored, image: /srv/web.qcow2}]");
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "vms:;  - name: web;    memoryMiB: 64 | one level too deep, under 'vms:'. Remove",
+                "web:;  memoryMiB: 64;  disks: [] | Use name: web",
+                "version: 1;vm:;  name: web;  memory: 2G | under 'vm:'. Remove",
+                "vms:;  web:;    memoryMiB: 64;  db:;    memoryMiB: 64 | under 'web:'. Use name: web",
+                "apiVersion: kubevirt.io/v1;kind: VirtualMachine | Kubernetes",
+                "services: {web: {image: nginx}} | Docker Compose",
+                "config: {};devices: {};name: web | Incus",
+                "name: web;cores: 2;scsi0: local-lvm:vm-100-disk-0 | Proxmox",
+                "<domain type='kvm'/> | XML",
+            })
+    void aFileThatWasNotMeantForBelayIsCalledThat(String file, String what) {
+        assertThat(told(file.replace(';', '\n'))).contains(what);
+    }
+
+    /** Joiners belong to the spelling of Persian, and to some emoji. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "/srv/ایمیج\u200Cها/web",
+                "/srv/\uD83D\uDC69\u200D\uD83D\uDCBB",
+                "/srv/図\u3000面"
+            })
+    void charactersThatAScriptNeedsAreTaken(String path) {
+        var disk = "disks: [{name: root, kind: mirrored, image: %s}]".formatted(path);
+
+        assertThat(SpecParser.parse(WEB + disk, Syntax.YAML))
+                .isInstanceOfSatisfying(
+                        Parsed.class,
+                        parsed ->
+                                assertThat(parsed.spec().disks().getFirst().path()).contains(path));
+        assertThat(told(WEB + disk.replace(path, "/srv/web\u200D"))).contains("line 3", "U+200D");
+    }
+}
