@@ -7,6 +7,7 @@ import dev.belay.model.ClusterImage;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.os.Failures;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.Fitness;
@@ -18,7 +19,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -218,8 +218,7 @@ public final class ServerDesk {
     private ServerDesk() {}
 
     private static String why(Throwable failure) {
-        var cause = failure instanceof CompletionException ? failure.getCause() : failure;
-        return String.valueOf(cause == null ? failure : cause.getMessage());
+        return String.valueOf(Failures.unwrap(failure).getMessage());
     }
 
     static Behavior<ServerNode.Question> create(

@@ -1,6 +1,7 @@
 package dev.belay.backup;
 
 import dev.belay.backup.BackupManifest.Origin;
+import dev.belay.decision.backup.Retention;
 import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;
 import java.io.IOException;
@@ -8,7 +9,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -24,8 +24,6 @@ import java.util.stream.Collectors;
  * manifests and the journal count as proof, never names or clocks. Blocks.
  */
 public record BackupSeries(Path target, String vm, BackupContext history) {
-    /** The names of the removed backups have to fit into one message. */
-    private static final int MAX_REMOVED = 500;
 
     private static final Duration ABANDONED_AFTER = Duration.ofHours(12);
 
@@ -133,8 +131,7 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
         var inUse =
                 needed.stream().map(Path::of).map(BackupSeries::real).collect(Collectors.toSet());
         var removed = new ArrayList<String>();
-        // Duplicates go first, or the schedule of a stopped VM would replace its history with
-        // copies of one state.
+
         var content = content(completed);
         var duplicates =
                 older.stream()
@@ -142,10 +139,7 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
                                 newest.series().equals(BackupOptions.DAILY.series())
                                         && content(old.backup()).equals(content))
                         .collect(Collectors.toSet());
-        older.sort(
-                Comparator.comparing((Member old) -> !duplicates.contains(old))
-                        .thenComparingLong(Member::sequence));
-        for (var old : older.subList(0, Math.clamp(older.size() + 1L - keep, 0, MAX_REMOVED))) {
+        for (var old : Retention.expired(older, keep, duplicates::contains, Member::sequence)) {
             var name = old.backup().name();
             remove(old.backup(), inUse)
                     .ifPresentOrElse(

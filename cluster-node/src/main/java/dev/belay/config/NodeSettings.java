@@ -11,7 +11,6 @@ import dev.belay.decision.replica.CheckpointPace;
 import dev.belay.decision.server.Presence;
 import dev.belay.http.Endpoint;
 import dev.belay.model.LeaseTerms;
-import dev.belay.node.RunningNode;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
 import java.io.IOException;
@@ -84,7 +83,7 @@ public final class NodeSettings {
                     ? Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip()
                     : configured;
         } catch (IOException e) {
-            throw new RunningNode.CannotStart(
+            throw new CannotStart(
                     "Cannot read the boot ID from /proc/sys/kernel/random/boot_id. Set belay.node.boot-id",
                     e);
         }

@@ -5,6 +5,7 @@ import dev.belay.decision.access.Accounts.Bearer;
 import dev.belay.decision.access.Allowance;
 import dev.belay.decision.access.Asked;
 import dev.belay.decision.access.Role;
+import dev.belay.decision.access.SpecPermissions;
 import dev.belay.http.Problem.Code;
 import dev.belay.input.Fields;
 import dev.belay.model.VmName;
@@ -123,5 +124,19 @@ public record Caller(
     public static Problem forbidden(String why) {
         return new Problem(
                 Code.FORBIDDEN, why + ". Nothing was changed.", "Contact a cluster admin.");
+    }
+
+    /**
+     * Refuses a specification that reaches beyond the caller's VMs. See {@link SpecPermissions}.
+     */
+    public void mustBeAllowed(VmSpec spec, Optional<VmSpec> now, List<VmSpec> theirs) {
+        mustBeFor(spec.name());
+        var denial = SpecPermissions.denial(may, spec, now, theirs);
+        if (denial.isPresent()) {
+            var names =
+                    denial.get().names().stream().map(Fields::shown).distinct().sorted().toList();
+            throw new ProblemException(
+                    forbidden(denial.get().why() + ": " + String.join(", ", names)));
+        }
     }
 }

@@ -1,9 +1,8 @@
 package dev.belay.http;
 
 import dev.belay.http.Problem.Code;
+import dev.belay.os.Failures;
 import java.util.UUID;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import org.apache.pekko.http.scaladsl.model.EntityStreamException;
 import org.apache.pekko.http.scaladsl.model.EntityStreamSizeException;
@@ -18,7 +17,7 @@ public final class Faults {
     private Faults() {}
 
     public static Problem problem(Throwable thrown, String where) {
-        return switch (cause(thrown)) {
+        return switch (Failures.unwrap(thrown)) {
             case ProblemException e -> e.problem();
             case IllegalUriException e -> malformed(e.info().summary());
             case EntityStreamSizeException _ -> Bodies.tooLarge();
@@ -39,7 +38,7 @@ public final class Faults {
 
     /** What a failure says about itself, in one line. */
     public static String told(Throwable thrown) {
-        var cause = cause(thrown);
+        var cause = Failures.unwrap(thrown);
         var message = cause.getMessage();
         if (cause instanceof TimeoutException) {
             return "timeout";
@@ -63,13 +62,5 @@ public final class Faults {
                 Code.INTERNAL,
                 "Internal error in Belay (reference " + reference + ").",
                 "Search this node's log for the reference and include that entry in a bug report. In the meantime, try another node.");
-    }
-
-    private static Throwable cause(Throwable thrown) {
-        var cause = thrown.getCause();
-        return (thrown instanceof CompletionException || thrown instanceof ExecutionException)
-                        && cause != null
-                ? cause(cause)
-                : thrown;
     }
 }

@@ -1,11 +1,11 @@
 package dev.belay.http;
 
 import dev.belay.http.Problem.Code;
+import dev.belay.input.Documents;
+import dev.belay.input.Documents.Syntax;
 import dev.belay.input.Fields;
 import dev.belay.input.FileText;
-import dev.belay.model.VmSpec;
-import dev.belay.spec.SpecParser;
-import dev.belay.spec.SpecParser.Syntax;
+import dev.belay.model.Fault;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -19,30 +19,7 @@ public final class RequestBody {
     private static final List<String> YAML =
             List.of("application/yaml", "application/x-yaml", "text/yaml", "text/x-yaml");
 
-    private static final String A_SPEC = "a VM specification";
-
     private RequestBody() {}
-
-    /**
-     * @param several whether they came as several documents or as a list; the answer is a list then
-     */
-    public record Specs(List<VmSpec> all, boolean several) {}
-
-    public static Specs specs(HttpEntity.Strict body) {
-        var syntax = syntax(body.getContentType());
-        return switch (SpecParser.parse(text(body, A_SPEC), syntax)) {
-            case SpecParser.Parsed(var spec) -> new Specs(List.of(spec), false);
-            case SpecParser.Several(var specs) -> new Specs(specs, true);
-            case SpecParser.Malformed(var why) -> throw malformed(A_SPEC, why);
-            case SpecParser.Invalid(var faults) -> throw invalid(Code.INVALID_SPEC, faults);
-        };
-    }
-
-    /** Whether one of the specifications in the body has a value for that field. */
-    public static boolean names(HttpEntity.Strict body, String field) {
-        return SpecParser.objects(text(body, A_SPEC), syntax(body.getContentType()))
-                .anyMatch(node -> node.hasNonNull(field));
-    }
 
     /**
      * Reads an object's fields; others than those that {@code reader} asks for are refused.
@@ -52,22 +29,22 @@ public final class RequestBody {
     public static <T> T read(HttpEntity.Strict body, String expected, Function<Fields, T> reader) {
         var what = "an object with " + expected;
         var syntax = syntax(body.getContentType());
-        return switch (SpecParser.tree(text(body, what), syntax, expected)) {
-            case SpecParser.Tree(var node) -> {
-                var faults = new ArrayList<SpecParser.Fault>();
-                var fields = new Fields(node, "", faults);
-                var value = reader.apply(fields);
-                fields.refuseOthers();
-                if (!faults.isEmpty()) {
-                    throw invalid(Code.INVALID_BODY, faults);
-                }
-                yield value;
-            }
-            case SpecParser.Malformed(var why) -> throw malformed(what, why);
-        };
+        var faults = new ArrayList<Fault>();
+        Fields fields;
+        try {
+            fields = new Fields(Documents.object(text(body, what), syntax, expected), "", faults);
+        } catch (FileText.Unreadable e) {
+            throw malformed(what, e.why());
+        }
+        var value = reader.apply(fields);
+        fields.refuseOthers();
+        if (!faults.isEmpty()) {
+            throw invalid(Code.INVALID_BODY, faults);
+        }
+        return value;
     }
 
-    public static ProblemException invalid(Code code, List<SpecParser.Fault> faults) {
+    public static ProblemException invalid(Code code, List<Fault> faults) {
         return new ProblemException(
                 new Problem(
                         code,
@@ -78,7 +55,7 @@ public final class RequestBody {
                         Map.of("faults", faults)));
     }
 
-    private static Syntax syntax(ContentType type) {
+    public static Syntax syntax(ContentType type) {
         var media = type.mediaType().mainType() + "/" + type.mediaType().subType();
         if (media.equals("application/json")) {
             return Syntax.JSON;
@@ -93,7 +70,7 @@ public final class RequestBody {
                 "With curl: -H 'Content-Type: application/yaml' --data-binary @spec.yaml");
     }
 
-    private static String text(HttpEntity.Strict body, String what) {
+    public static String text(HttpEntity.Strict body, String what) {
         try {
             return FileText.of(body.getData().toArray());
         } catch (FileText.Unreadable e) {
@@ -101,7 +78,7 @@ public final class RequestBody {
         }
     }
 
-    private static ProblemException malformed(String what, String why) {
+    public static ProblemException malformed(String what, String why) {
         return new ProblemException(
                 Code.MALFORMED_BODY,
                 "Cannot parse the input as %s: %s. Nothing was changed.".formatted(what, why),

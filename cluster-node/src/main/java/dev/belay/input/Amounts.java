@@ -8,7 +8,9 @@ import java.util.regex.Pattern;
 /**
  * Numbers and sizes as people write them. Separators of thousands differ too much to be guessed.
  */
-final class Amounts {
+public final class Amounts {
+    public static final int MOST_DISK_MIB = 64 * 1024 * 1024;
+
     /** Zeros in front mean nothing; spreadsheets add {@code .0}. */
     private static final Pattern WHOLE = Pattern.compile("([+-]?[0-9]+(?:_[0-9]+)*)(?:\\.0)?");
 

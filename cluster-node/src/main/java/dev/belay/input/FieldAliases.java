@@ -2,7 +2,6 @@ package dev.belay.input;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.DiskKind;
-import dev.belay.spec.SpecReader;
 import java.math.BigDecimal;
 import java.util.List;
 import java.util.Locale;
@@ -201,7 +200,7 @@ final class FieldAliases {
     private static String size(String field, String theirs, String text) {
         var number = Amounts.whole(text).map(BigDecimal::longValue).orElse(0L);
         var unit = plain(theirs).matches(".*gi?b") ? "G" : "";
-        long bytes = field.equals("sizeMiB") ? SpecReader.MOST_DISK_MIB : BYTES;
+        long bytes = field.equals("sizeMiB") ? Amounts.MOST_DISK_MIB : BYTES;
         if (unit.isEmpty() && number >= bytes) {
             return "use %s: %d if you meant %d bytes".formatted(field, number / KIB / KIB, number);
         }

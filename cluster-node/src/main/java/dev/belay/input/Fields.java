@@ -1,8 +1,7 @@
 package dev.belay.input;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.spec.SpecParser;
-import dev.belay.spec.SpecParser.Fault;
+import dev.belay.model.Fault;
 import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -47,7 +46,7 @@ public final class Fields {
             return Optional.empty();
         }
         if (!value.get().isValueNode()) {
-            fault(field, "expected text, but got " + SpecParser.kind(value.get()));
+            fault(field, "expected text, but got " + Documents.kind(value.get()));
             return Optional.empty();
         }
         var text = value.get().asText();
@@ -88,7 +87,7 @@ public final class Fields {
         if (!value.isValueNode()) {
             return Optional.of(
                     "expected text, but got %s; use | and indent the text on the following lines"
-                            .formatted(SpecParser.kind(value)));
+                            .formatted(Documents.kind(value)));
         }
         var text = value.asText();
         if (text.isBlank() || text.length() > most) {
@@ -157,7 +156,7 @@ public final class Fields {
                         .filter(n -> n.compareTo(BigDecimal.valueOf(least)) >= 0)
                         .filter(n -> n.compareTo(BigDecimal.valueOf(most)) <= 0);
         if (number.isEmpty()) {
-            fault(field, "expected %s, but got %s".formatted(form, SpecParser.kind(value.get())));
+            fault(field, "expected %s, but got %s".formatted(form, Documents.kind(value.get())));
         }
         return number.map(BigDecimal::intValueExact).orElse(least);
     }
@@ -209,7 +208,7 @@ public final class Fields {
             fault(
                     field,
                     "expected a list, but got "
-                            + SpecParser.kind(value.get())
+                            + Documents.kind(value.get())
                             + FieldAliases.hint(path, field, value.get()));
             return List.of();
         }
@@ -264,7 +263,7 @@ public final class Fields {
         fault(
                 field,
                 "expected an object, but got "
-                        + SpecParser.kind(value)
+                        + Documents.kind(value)
                         + FieldAliases.hint(path, field, value));
         return Optional.empty();
     }

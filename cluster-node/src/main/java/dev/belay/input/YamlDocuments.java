@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.input.FileText.Unreadable;
-import dev.belay.spec.SpecParser;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -150,7 +149,7 @@ final class YamlDocuments {
             if (!part.isObject()) {
                 throw new Unreadable(
                         "line %d merges (<<) %s, but only objects can be merged"
-                                .formatted(line, SpecParser.kind(part)));
+                                .formatted(line, Documents.kind(part)));
             }
             for (var field : part.properties()) {
                 if (!to.has(field.getKey())) {

@@ -35,6 +35,7 @@ import dev.belay.decision.image.Images;
 import dev.belay.decision.membership.MemberList;
 import dev.belay.decision.membership.MembershipInput;
 import dev.belay.decision.membership.MembershipLife;
+import dev.belay.decision.membership.NodeRemoval;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.Concern;
@@ -454,48 +455,14 @@ public final class ClusterAdmin implements Admin {
 
     @Override
     public Optional<String> staysFor(ServerName name) {
-        if (journal.isOnlyVoter(name.value())) {
-            return Optional.of(
-                    "%s is the only voting node and has the only copy of the cluster log. First add a third node, such as a witness, and wait until it becomes a voter: belay server add"
-                            .formatted(name));
-        }
-        var missing = directory.missingVoters(this::isReachable);
-        if (!missing.isEmpty()
-                && isReachable(name)
-                && directory.node(name).filter(NodeDirectory.Node::voter).isPresent()) {
-            // Those that would vote then could be too few to take this node's vote away.
-            return Optional.of(
-                    "%s is needed for quorum while %s is unreachable. Bring the unreachable node back, or remove or replace it first"
-                            .formatted(name, missing.getFirst()));
-        }
-        var onlyThere =
-                model.vms().values().stream()
-                        .filter(state -> state.vm().isOnlyOn(name))
-                        .map(state -> state.vm().spec().name().value())
-                        .sorted()
-                        .toList();
-        return onlyThere.isEmpty()
-                ? runsOn(name)
-                : Optional.of(
-                        "Only %s has up-to-date disks for %s. Start the server, or delete these VMs first: belay vm delete <name>"
-                                .formatted(name, String.join(", ", onlyThere)));
-    }
-
-    private Optional<String> runsOn(ServerName name) {
-        return switch (model.server(name).orElseGet(ServerState.Unknown::new)) {
-            case ServerState.Unknown _, ServerState.Fenced _ -> Optional.empty();
-            case ServerState.Live live
-                    when live.maintenance().isPresent() && !model.runsVms(name) ->
-                    Optional.empty();
-            case ServerState.Live _ when isReachable(name) ->
-                    Optional.of(
-                            "%1$s may be running VMs. Evacuate it first: belay server maintenance %1$s"
-                                    .formatted(name));
-            case ServerState.Live _, ServerState.Doubted _, ServerState.Fencing _ ->
-                    Optional.of(
-                            "%s is not responding and has not been fenced yet, so it may still be running VMs. See: belay server list"
-                                    .formatted(name));
-        };
+        return new NodeRemoval(
+                        name,
+                        isReachable(name),
+                        journal.isOnlyVoter(name.value()),
+                        votes(),
+                        model.server(name).orElseGet(ServerState.Unknown::new),
+                        model.runsVms(name))
+                .refusal(vms());
     }
 
     private boolean isReachable(ServerName name) {

@@ -2,8 +2,8 @@ package dev.belay.node;
 
 import dev.belay.cluster.Build;
 import dev.belay.cluster.ClusterVersion;
+import dev.belay.config.CannotStart;
 import dev.belay.installed.NeededVersion;
-import dev.belay.node.RunningNode.CannotStart;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;

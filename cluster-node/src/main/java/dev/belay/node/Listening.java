@@ -1,6 +1,6 @@
 package dev.belay.node;
 
-import dev.belay.node.RunningNode.CannotStart;
+import dev.belay.config.CannotStart;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

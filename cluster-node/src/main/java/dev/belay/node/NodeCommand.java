@@ -1,6 +1,7 @@
 package dev.belay.node;
 
 import dev.belay.config.BadConfiguration;
+import dev.belay.config.CannotStart;
 import dev.belay.config.Manual;
 import dev.belay.config.NodeSettings;
 import java.nio.file.Path;
@@ -54,7 +55,7 @@ public final class NodeCommand implements Callable<Integer> {
             System.err.println(
                     "For all settings, see %s.".formatted(Manual.page("configuration.md")));
             return e.mayPass() ? FAILED : BAD_CONFIGURATION;
-        } catch (RunningNode.CannotStart e) {
+        } catch (CannotStart e) {
             System.err.println("belay node: " + e.getMessage());
             return FAILED;
         } catch (RuntimeException | Error e) {

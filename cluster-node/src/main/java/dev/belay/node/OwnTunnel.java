@@ -1,24 +1,16 @@
 package dev.belay.node;
 
-import com.typesafe.config.Config;
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
-import dev.belay.model.ServerName;
 import dev.belay.os.PeriodicTask;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.setup.LocalHost;
 import dev.belay.tunnel.SystemTools;
 import dev.belay.tunnel.Tunnel;
 import dev.belay.tunnel.TunnelFirewall;
-import dev.belay.tunnel.TunnelKey;
-import dev.belay.tunnel.TunnelPeer;
-import dev.belay.tunnel.TunnelPlan;
 import dev.belay.tunnel.WireGuard;
-import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -69,29 +61,11 @@ public final class OwnTunnel {
         }
     }
 
-    /** Whether WireGuard could reach others from this address: it does so over IPv4 only. */
-    public static boolean isUsable(String address) {
-        return numeric(address).filter(number -> !number.contains(":")).isPresent();
-    }
-
-    /**
-     * Before this machine becomes a node: one that was here before may have left its tunnel in the
-     * kernel, by which nobody would hear the new one.
-     */
-    public static void clear() {
-        Tunnel.clear(OwnTunnel::run);
-    }
-
-    /** See {@link Tunnel#suspicion}. */
-    public static Optional<String> suspicion(Path config) {
-        return Tunnel.suspicion(OwnTunnel::run, LocalHost.number(config, "belay.tunnel.port"));
-    }
-
     private static String program(String configured) {
         return QemuSettings.program(configured, "wireguard-go").toString();
     }
 
-    private static SystemTools.Printed run(String input, List<String> command) {
+    public static SystemTools.Printed run(String input, List<String> command) {
         return run(LIMIT, input, command);
     }
 
@@ -104,57 +78,6 @@ public final class OwnTunnel {
     public static WireGuard wireGuard(String program) {
         return WireGuard.here(
                 (input, command) -> run(PROBE_LIMIT, input, command), program(program));
-    }
-
-    /** Probes once, and refuses rather than go on unencrypted on a guess. */
-    public static WireGuard here(Path config) {
-        return certain(wireGuard(LocalHost.text(config, "belay.tunnel.program")));
-    }
-
-    static WireGuard certain(WireGuard probed) {
-        if (probed.engine() == WireGuard.Engine.UNKNOWN) {
-            throw new LocalHost.Refusal(
-                    "Cannot determine whether this machine supports WireGuard encryption: %s. Run 'modprobe wireguard' and try again"
-                            .formatted(probed.why()));
-        }
-        return probed;
-    }
-
-    /** The public half of this machine's key; empty: it cannot encrypt. */
-    public static Optional<String> keyForJoining(Path config, Path folder) throws IOException {
-        return here(config).works()
-                ? Optional.of(TunnelKey.of(folder.resolve("key")).inPublic())
-                : Optional.empty();
-    }
-
-    /**
-     * What a node that has just joined begins with.
-     *
-     * @param welcome the cluster's answer
-     */
-    public static TunnelPlan plan(Config welcome, ServerName self) {
-        if (!welcome.hasPath("encryption")) {
-            return TunnelPlan.NONE;
-        }
-        var encryption = welcome.getConfig("encryption");
-        var keys = encryption.getConfigList("keys");
-        if (keys.stream().noneMatch(key -> key.getString("node").equals(self.value()))) {
-            return new TunnelPlan(encryption.getLong("changes"), List.of(), false);
-        }
-        // Unless all nodes speak encrypted, one of them may have no WireGuard.
-        boolean closed = encryption.getBoolean("closed");
-        return new TunnelPlan(
-                encryption.getLong("changes"),
-                keys.stream()
-                        .filter(key -> !key.getString("node").equals(self.value()))
-                        .map(key ->
-                                new TunnelPeer(
-                                        key.getString("node"),
-                                        key.getString("address"),
-                                        key.getString("key"),
-                                        closed))
-                        .toList(),
-                closed);
     }
 
     private static TunnelFirewall.Ports ports(NodeSettings settings, Supplier<String> own) {

@@ -16,6 +16,7 @@ import dev.belay.cluster.QuickSplitBrainResolver;
 import dev.belay.cluster.ReturningServers;
 import dev.belay.cluster.TimeOfOthers;
 import dev.belay.cluster.VmsHere;
+import dev.belay.config.CannotStart;
 import dev.belay.config.HostAddress;
 import dev.belay.config.Manual;
 import dev.belay.config.NodeSettings;
@@ -104,17 +105,6 @@ public final class RunningNode {
 
     /** How often the journal is asked for its beginning while a cluster forms. */
     private static final Duration FORMING = Duration.ofMillis(500);
-
-    /** The message says what is in the way. */
-    public static final class CannotStart extends RuntimeException {
-        CannotStart(String message) {
-            super(message);
-        }
-
-        public CannotStart(String message, Throwable cause) {
-            super(message, cause);
-        }
-    }
 
     private final ActorSystem<?> system;
     private final Wiring wiring;

@@ -57,7 +57,7 @@ public final class InitCommand implements Callable<Integer> {
                 line.getErr(),
                 () -> {
                     var folder = LocalHost.freshDataFolder(machine.config());
-                    OwnTunnel.clear();
+                    TunnelSetup.clear();
                     var self = machine.self();
                     var address = machine.address(LocalHost::onlyAddress);
                     found(folder, self, address);
@@ -110,8 +110,8 @@ public final class InitCommand implements Callable<Integer> {
         if (unencrypted) {
             return false;
         }
-        boolean isUsable = OwnTunnel.isUsable(own);
-        var here = OwnTunnel.here(machine.config());
+        boolean isUsable = TunnelSetup.isUsable(own);
+        var here = TunnelSetup.here(machine.config());
         if (!encrypted) {
             boolean encrypts = isUsable && here.engine() == WireGuard.Engine.KERNEL;
             if (!encrypts) {

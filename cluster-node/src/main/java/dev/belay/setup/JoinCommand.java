@@ -84,13 +84,13 @@ public final class JoinCommand implements Callable<Integer> {
                 () -> {
                     var config = machine.config();
                     var folder = LocalHost.freshDataFolder(config);
-                    OwnTunnel.clear();
+                    TunnelSetup.clear();
                     var self = machine.self();
                     var port = LocalHost.number(config, "belay.cluster.join-port");
                     var own = machine.address(() -> wayTo(node, port));
                     var tunnel = folder.resolve(OwnTunnel.FOLDER);
-                    var welcome = ask(port, self, own, OwnTunnel.keyForJoining(config, tunnel));
-                    OwnTunnel.plan(welcome, self).write(tunnel.resolve("peers"));
+                    var welcome = ask(port, self, own, TunnelSetup.keyForJoining(config, tunnel));
+                    TunnelSetup.plan(welcome, self).write(tunnel.resolve("peers"));
                     LocalHost.configure(config);
                     SavedMembers.joined(self, welcome).write(folder);
                     say(LocalHost.console(config, own));
@@ -108,7 +108,7 @@ public final class JoinCommand implements Callable<Integer> {
         }
         var own = new LocalNode(LocalHost.number(machine.config(), "belay.http.port"));
         if (own.answer("GET", "/health/ready", SOON).isEmpty()) {
-            var suspicion = OwnTunnel.suspicion(machine.config());
+            var suspicion = TunnelSetup.suspicion(machine.config());
             suspicion.ifPresent(this::say);
             if (own.answer("GET", "/health/ready").isEmpty()) {
                 return "%s has joined the cluster but is not ready yet. %s"

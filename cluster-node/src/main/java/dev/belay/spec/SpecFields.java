@@ -5,8 +5,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.ser.std.StdSerializer;
-import dev.belay.feature.vm.ImageResolver;
 import dev.belay.http.Json;
+import dev.belay.model.CdromSpec;
+import dev.belay.model.ClusterImage;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import java.io.IOException;
@@ -25,10 +26,18 @@ public final class SpecFields {
     /** The fields of a VM that does not exist: the same names, and nothing in them. */
     private static final ObjectNode NONE = empty(of(VmSpec.of(new VmName("none"), 0)));
 
+    /**
+     * The fields that the API shows beside a specification. {@code OpenApiTest} checks the list.
+     */
+    public static final List<String> STATUS =
+            List.of(
+                    "name desired state protection primary secondary movingTo progress turn lockstep epoch explanation trouble current address failovers failures deleting spec warnings"
+                            .split(" "));
+
     private SpecFields() {}
 
     public static ObjectNode of(VmSpec spec) {
-        ObjectNode fields = Json.MAPPER.valueToTree(ImageResolver.shown(spec));
+        ObjectNode fields = Json.MAPPER.valueToTree(shown(spec));
         var boot = fields.remove("boot");
         for (var name : List.of("kernel", "initrd", "commandLine")) {
             fields.set(name, boot.hasNonNull(name) ? boot.get(name) : fields.nullNode());
@@ -89,5 +98,24 @@ public final class SpecFields {
                 }
             }
         }
+    }
+
+    /** A specification as people read and write it: with the images' names alone. */
+    private static VmSpec shown(VmSpec spec) {
+        return spec.withDisks(
+                        spec.disks().stream()
+                                .map(disk ->
+                                        disk.path()
+                                                .map(ClusterImage::shown)
+                                                .map(disk::withPath)
+                                                .orElse(disk))
+                                .toList())
+                .withCdroms(
+                        spec.cdroms().stream()
+                                .map(drive ->
+                                        new CdromSpec(
+                                                drive.name(),
+                                                drive.image().map(ClusterImage::shown)))
+                                .toList());
     }
 }

@@ -2,14 +2,14 @@ package dev.belay.spec;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.input.Documents;
+import dev.belay.input.Documents.Syntax;
 import dev.belay.input.Fields;
 import dev.belay.input.FileText.Unreadable;
-import dev.belay.input.ForeignFormats;
+import dev.belay.model.Fault;
 import dev.belay.model.VmSpec;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -21,14 +21,8 @@ public final class SpecParser {
     private static final int MOST_VMS = 50;
 
     private static final String EXPECTED = "fields like name and memoryMiB";
-    private static final Pattern NUMBER = Pattern.compile("[+-]?[0-9]+(\\.[0-9]+)?");
 
     private SpecParser() {}
-
-    public enum Syntax {
-        JSON,
-        YAML
-    }
 
     /** What became of a text. */
     public sealed interface Result {}
@@ -43,24 +37,13 @@ public final class SpecParser {
     }
 
     /** The text is no object at all; {@code why} is a lowercase clause. */
-    public record Malformed(String why) implements Result, Read {}
-
-    /** What a text is before it is understood. */
-    public sealed interface Read {}
-
-    public record Tree(JsonNode node) implements Read {}
+    public record Malformed(String why) implements Result {}
 
     public record Invalid(List<Fault> faults) implements Result {
         public Invalid {
             faults = List.copyOf(faults);
         }
     }
-
-    /**
-     * @param field like {@code disks[0].path}; of one of several VMs, with its name in front
-     * @param why what is allowed and what came instead
-     */
-    public record Fault(String field, String why) {}
 
     public static Result parse(String text, Syntax syntax) {
         try {
@@ -69,10 +52,7 @@ public final class SpecParser {
             if (documents.size() > 1 || first.isArray()) {
                 return several(flat(documents).toList());
             }
-            return switch (object(first, EXPECTED)) {
-                case Tree(var node) -> SpecReader.read(node);
-                case Malformed malformed -> malformed;
-            };
+            return SpecReader.read(Documents.object(first, EXPECTED));
         } catch (Unreadable e) {
             return new Malformed(e.why());
         }
@@ -105,8 +85,10 @@ public final class SpecParser {
         var faults = new ArrayList<Fault>();
         var names = new HashSet<String>();
         for (int i = 0; i < nodes.size(); i++) {
-            if (object(nodes.get(i), EXPECTED) instanceof Malformed(var why)) {
-                return new Malformed("list entry %d is invalid: %s".formatted(i + 1, why));
+            try {
+                Documents.object(nodes.get(i), EXPECTED);
+            } catch (Unreadable e) {
+                return new Malformed("list entry %d is invalid: %s".formatted(i + 1, e.why()));
             }
             var name = Fields.shown(nodes.get(i).path("name").asText("#" + (i + 1)));
             switch (SpecReader.read(nodes.get(i))) {
@@ -125,42 +107,5 @@ public final class SpecParser {
             }
         }
         return faults.isEmpty() ? new Several(specs) : new Invalid(faults);
-    }
-
-    public static Read tree(String text, Syntax syntax, String expected) {
-        try {
-            var documents = Documents.read(text, syntax);
-            return documents.size() == 1
-                    ? object(documents.getFirst(), expected)
-                    : new Malformed(
-                            "found %d documents instead of one".formatted(documents.size()));
-        } catch (Unreadable e) {
-            return new Malformed(e.why());
-        }
-    }
-
-    private static Read object(JsonNode node, String expected) {
-        if (!node.isObject()) {
-            return new Malformed(
-                    "found %s instead of an object with %s".formatted(kind(node), expected));
-        }
-        return ForeignFormats.told(node).<Read>map(Malformed::new).orElseGet(() -> new Tree(node));
-    }
-
-    /** What a value is, in words. It makes no difference whether a number has quotes. */
-    public static String kind(JsonNode node) {
-        var text = Fields.shown(node.asText());
-        return switch (node.getNodeType()) {
-            case ARRAY -> "a list";
-            case OBJECT, POJO -> "an object";
-            case BOOLEAN -> "the value " + text;
-            case NUMBER -> "the number " + text;
-            case STRING ->
-                    NUMBER.matcher(text).matches()
-                            ? "the number " + text
-                            : "the text '" + text + "'";
-            case NULL -> "null";
-            case MISSING, BINARY -> "nothing";
-        };
     }
 }

@@ -1,10 +1,10 @@
 package dev.belay.spec;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.feature.vm.VmView;
-import dev.belay.http.Faults;
 import dev.belay.input.Addresses;
+import dev.belay.input.Amounts;
 import dev.belay.input.Choice;
+import dev.belay.input.Documents;
 import dev.belay.input.Fields;
 import dev.belay.input.Fields.Element;
 import dev.belay.model.CardModel;
@@ -14,6 +14,7 @@ import dev.belay.model.ClusterImage;
 import dev.belay.model.DiskBus;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
+import dev.belay.model.Fault;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
 import dev.belay.model.KernelBoot;
@@ -24,10 +25,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.Shutdown;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
-import dev.belay.spec.SpecParser.Fault;
-import java.lang.reflect.RecordComponent;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -44,7 +42,6 @@ public final class SpecReader {
     public static final int MOST_DISKS = 16;
     public static final int LEAST_MEMORY_MIB = 16;
     public static final int MOST_MEMORY_MIB = 4 * 1024 * 1024;
-    public static final int MOST_DISK_MIB = 64 * 1024 * 1024;
 
     /** QEMU's command has room for no more. */
     private static final int MOST_NICS = 4;
@@ -63,10 +60,7 @@ public final class SpecReader {
 
     /** All fields that {@code vm show --json} prints. */
     private static final Set<String> SHOWN =
-            Stream.concat(
-                            Arrays.stream(VmView.class.getRecordComponents())
-                                    .map(RecordComponent::getName),
-                            SpecFields.names().stream())
+            Stream.concat(SpecFields.STATUS.stream(), SpecFields.names().stream())
                     .collect(Collectors.toUnmodifiableSet());
 
     private final List<Fault> faults = new ArrayList<>();
@@ -217,7 +211,7 @@ public final class SpecReader {
                     }
                     fields.fault(
                             element.field(),
-                            "expected a server name, but got " + SpecParser.kind(element.node()));
+                            "expected a server name, but got " + Documents.kind(element.node()));
                     return Optional.empty();
                 });
     }
@@ -299,12 +293,12 @@ public final class SpecReader {
     }
 
     private static int size(Fields disk, DiskKind kind, boolean file) {
-        int size = disk.mebibytes("sizeMiB", 0, MOST_DISK_MIB, Optional.of(0));
+        int size = disk.mebibytes("sizeMiB", 0, Amounts.MOST_DISK_MIB, Optional.of(0));
         if (kind.isMade() && !file && size == 0 && !disk.faulty("sizeMiB")) {
             disk.fault(
                     "sizeMiB",
                     "required for %s %s disk without an image, for example 20G (1 to %d MiB)"
-                            .formatted(article(kind), word(kind), MOST_DISK_MIB));
+                            .formatted(article(kind), word(kind), Amounts.MOST_DISK_MIB));
         }
         if (size > 0 && file && !kind.isMade()) {
             disk.fault(
@@ -429,7 +423,7 @@ public final class SpecReader {
         try {
             return Optional.of(make.apply(text));
         } catch (IllegalArgumentException e) {
-            var why = Faults.told(e);
+            var why = String.valueOf(e.getMessage()).lines().findFirst().orElse("");
             var clause =
                     why.startsWith("VM")
                             ? why

@@ -1,6 +1,5 @@
 package dev.belay.tls;
 
-import dev.belay.feature.access.Secrets;
 import java.math.BigInteger;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -8,6 +7,7 @@ import java.security.cert.Certificate;
 import java.security.cert.CertificateEncodingException;
 import java.util.Arrays;
 import java.util.Locale;
+import java.util.regex.Pattern;
 
 /**
  * Tells a certificate from all others, and is short enough for people to compare. Nobody can make
@@ -17,6 +17,7 @@ import java.util.Locale;
  */
 public record Fingerprint(String letters) {
     private static final int BYTES = 16;
+    private static final Pattern FOUR = Pattern.compile("(....)(?!$)");
 
     public static Fingerprint of(Certificate certificate) {
         try {
@@ -36,6 +37,11 @@ public record Fingerprint(String letters) {
 
     @Override
     public String toString() {
-        return Secrets.inGroups(letters);
+        return inGroups(letters);
+    }
+
+    /** Groups of four are easier to compare and to type. */
+    public static String inGroups(String word) {
+        return FOUR.matcher(word).replaceAll("$1-");
     }
 }

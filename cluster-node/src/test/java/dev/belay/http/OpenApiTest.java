@@ -214,6 +214,9 @@ class OpenApiTest {
                         .filter(component -> !component.getName().equals("spec"))
                         .toList();
 
+        assertThat(VmView.class.getRecordComponents())
+                .extracting(RecordComponent::getName)
+                .containsExactlyElementsOf(SpecFields.STATUS);
         var names = new TreeSet<>(own.stream().map(RecordComponent::getName).toList());
         names.addAll(SpecFields.names());
         assertThat(texts(schema("VM").path("required"))).containsExactlyInAnyOrderElementsOf(names);

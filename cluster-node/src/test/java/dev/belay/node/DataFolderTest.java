@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.cluster.ClusterVersion;
+import dev.belay.config.CannotStart;
 import dev.belay.installed.NeededVersion;
-import dev.belay.node.RunningNode.CannotStart;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

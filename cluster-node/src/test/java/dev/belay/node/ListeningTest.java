@@ -3,7 +3,7 @@ package dev.belay.node;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.node.RunningNode.CannotStart;
+import dev.belay.config.CannotStart;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

@@ -2,11 +2,11 @@ package dev.belay.spec;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.input.Documents.Syntax;
 import dev.belay.model.KernelBoot;
 import dev.belay.spec.SpecParser.Invalid;
 import dev.belay.spec.SpecParser.Malformed;
 import dev.belay.spec.SpecParser.Parsed;
-import dev.belay.spec.SpecParser.Syntax;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;

@@ -1,17 +1,20 @@
 package dev.belay.feature.access;
 
 import dev.belay.decision.access.Secret;
-import dev.belay.feature.membership.JoinToken;
+import dev.belay.tls.Fingerprint;
 import java.math.BigInteger;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.security.SecureRandom;
+import java.util.HexFormat;
 import java.util.Locale;
-import java.util.regex.Pattern;
 
 /** Makes words that nobody guesses, of letters and digits, as people copy them into commands. */
 public final class Secrets {
     private static final int TOKEN_BITS = 256;
     private static final int INVITATION_BITS = 128;
-    private static final Pattern FOUR = Pattern.compile("(....)(?!$)");
+
     private static final SecureRandom RANDOM = new SecureRandom();
 
     private Secrets() {}
@@ -22,11 +25,11 @@ public final class Secrets {
 
     /** Short, and in groups: somebody may have to type it. */
     public static String invitation() {
-        return inGroups(word(INVITATION_BITS));
+        return Fingerprint.inGroups(word(INVITATION_BITS));
     }
 
-    public static String inGroups(String word) {
-        return FOUR.matcher(word).replaceAll("$1-");
+    public static String joinToken() {
+        return word(INVITATION_BITS);
     }
 
     private static String word(int bits) {
@@ -46,6 +49,18 @@ public final class Secrets {
 
     /** Nobody who reads it finds the word, which is too long to be tried out. */
     static Secret secret(String word) {
-        return new Secret(JoinToken.hash(word));
+        return new Secret(hash(word));
+    }
+
+    /** The cluster log keeps only this hash, so reading the log reveals no token. */
+    public static String hash(String token) {
+        try {
+            return HexFormat.of()
+                    .formatHex(
+                            MessageDigest.getInstance("SHA-256")
+                                    .digest(token.getBytes(StandardCharsets.UTF_8)));
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("SHA-256 is not available in this JDK", e);
+        }
     }
 }

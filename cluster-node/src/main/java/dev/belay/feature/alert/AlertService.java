@@ -1,8 +1,10 @@
 package dev.belay.feature.alert;
 
 import dev.belay.admin.Admin;
+import dev.belay.admin.Admin.NodeInfo;
 import dev.belay.cluster.NodeReport;
 import dev.belay.decision.alert.Alert;
+import dev.belay.decision.alert.AlertSender;
 import dev.belay.decision.alert.Alerts;
 import dev.belay.decision.alert.Resolution;
 import dev.belay.decision.status.Concern;
@@ -202,25 +204,14 @@ public final class AlertService {
     }
 
     private Alerts.Duty duty(ObservedCluster seen) {
-        if (speaks()) {
-            return Alerts.Duty.SENDS;
-        }
-        return seen.nodes().stream()
+        return AlertSender.duty(
+                self,
+                admin.isCurrent(),
+                leads.getAsBoolean(),
+                admin.nodes().stream().filter(NodeInfo::reachable).map(NodeInfo::name).toList(),
+                seen.nodes().stream()
                         .flatMap(node -> admin.report(node.name()).stream())
-                        .anyMatch(NodeReport::hasUndeliveredAlerts)
-                ? Alerts.Duty.STANDS_BY
-                : Alerts.Duty.FOLLOWS;
-    }
-
-    private boolean speaks() {
-        return admin.isCurrent()
-                ? leads.getAsBoolean()
-                : admin.nodes().stream()
-                        .filter(node -> node.reachable() || node.name().equals(self))
-                        .map(node -> node.name().value())
-                        .min(String::compareTo)
-                        .filter(self.value()::equals)
-                        .isPresent();
+                        .anyMatch(NodeReport::hasUndeliveredAlerts));
     }
 
     /** Tries all channels at the same time, and waits for the results. */

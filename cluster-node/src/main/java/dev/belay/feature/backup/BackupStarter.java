@@ -9,6 +9,7 @@ import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.decision.backup.BackupPlanInput;
+import dev.belay.decision.backup.CompleteCopies;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ServerName;

@@ -3,6 +3,7 @@ package dev.belay.feature.backup;
 import dev.belay.admin.Admin;
 import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.BackupPlanInput.TellBackup;
+import dev.belay.decision.backup.CompleteCopies;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.VmName;

@@ -5,10 +5,7 @@ import dev.belay.admin.Admin.Outcome;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.drill.Drill;
-import dev.belay.decision.status.Forecast;
-import dev.belay.decision.status.ObservedCluster;
-import dev.belay.decision.status.ObservedNode;
-import dev.belay.decision.status.WhatIf;
+import dev.belay.decision.drill.DrillStart;
 import dev.belay.feature.status.ClusterObserver;
 import dev.belay.model.ServerName;
 import dev.belay.os.PeriodicTask;
@@ -116,33 +113,13 @@ public final class DrillRunner implements AutoCloseable {
 
     /** Why this server cannot be cut off now, as far as this node knows; empty: it can. */
     Optional<String> refusal(ServerName server, boolean mayBeOff) {
-        if (server.equals(directory.self())) {
-            return Optional.of(
-                    "%s is isolated during its own drill and cannot monitor it. Start the drill from another node"
-                            .formatted(server));
-        }
-        return isTooOld.apply(SINCE)
-                .or(() -> {
-                    var seen = ClusterObserver.by(admin);
-                    return Drill.refusal(node(server, seen), seen, forecast(server, seen));
-                })
-                .or(() ->
-                        mayBeOff || !hasFenceAgent.test(server)
-                                ? Optional.empty()
-                                : Optional.of(
-                                        "The fence agent may actually power off %1$s, and you would have to power it back on. To proceed anyway: belay drill %1$s --switch-off"
-                                                .formatted(server)));
-    }
-
-    private Forecast forecast(ServerName server, ObservedCluster seen) {
-        return WhatIf.dies(node(server, seen), seen, clock.instant());
-    }
-
-    private static ObservedNode node(ServerName server, ObservedCluster seen) {
-        return seen.nodes().stream()
-                .filter(node -> node.name().equals(server))
-                .findFirst()
-                .orElseThrow();
+        return DrillStart.refusal(
+                server,
+                directory.self(),
+                isTooOld.apply(SINCE),
+                !mayBeOff && hasFenceAgent.test(server),
+                ClusterObserver.by(admin),
+                clock.instant());
     }
 
     /**
@@ -174,7 +151,11 @@ public final class DrillRunner implements AutoCloseable {
 
     private Drill cutOff(ServerName server) {
         var seen = ClusterObserver.by(admin);
-        var drill = Drill.begin(forecast(server, seen), seen.vms(), clock.instant());
+        var drill =
+                Drill.begin(
+                        DrillStart.forecast(server, seen, clock.instant()),
+                        seen.vms(),
+                        clock.instant());
         LOG.warn("drill started: isolating {}", server);
         servers.tell(server, new DrillActor.CutOff());
         last.put(server, new Watched(drill, System.nanoTime()));

@@ -3,6 +3,7 @@ package dev.belay.feature.image;
 import dev.belay.admin.Admin;
 import dev.belay.admin.Admin.Outcome;
 import dev.belay.decision.image.ImageInput;
+import dev.belay.decision.image.ImageUsers;
 import dev.belay.decision.image.Images;
 import dev.belay.feature.backup.BackupResource;
 import dev.belay.http.Answers;
@@ -15,7 +16,6 @@ import dev.belay.http.Query;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
@@ -95,21 +95,13 @@ public final class ImageResource {
                         .filter(server -> !why(copies, server, image).isEmpty())
                         .map(server -> new LackingServer(server, why(copies, server, image)))
                         .toList(),
-                users(image).stream().filter(isSeen).toList());
+                ImageUsers.of(image, admin.vms()).stream().filter(isSeen).toList());
     }
 
     private static String why(
             Map<ServerName, Map<String, String>> copies, ServerName server, ClusterImage image) {
         return copies.getOrDefault(server, Map.of())
                 .getOrDefault(image.reference(), "not transferred yet");
-    }
-
-    private List<VmName> users(ClusterImage image) {
-        return admin.vms().stream()
-                .map(vm -> vm.vm().spec())
-                .filter(spec -> spec.files().anyMatch(image.reference()::equals))
-                .map(VmSpec::name)
-                .toList();
     }
 
     public CompletionStage<HttpResponse> add(String name, HttpRequest request) {
@@ -182,7 +174,7 @@ public final class ImageResource {
                     "Try again in a few seconds, or use another node.");
         }
         var image = admin.images().find(name).orElseThrow(() -> notFound(name));
-        var users = users(image);
+        var users = ImageUsers.of(image, admin.vms());
         if (!users.isEmpty()) {
             throw inUse(name, users);
         }
@@ -202,7 +194,7 @@ public final class ImageResource {
     /** Takes the removal back if another node has made a VM of the image meanwhile. */
     private CompletionStage<HttpResponse> removed(ClusterImage image, Caller by) {
         var name = image.name();
-        var users = users(image);
+        var users = ImageUsers.of(image, admin.vms());
         if (users.isEmpty()) {
             return CompletableFuture.completedFuture(Answers.json(200, Map.of("name", name)));
         }

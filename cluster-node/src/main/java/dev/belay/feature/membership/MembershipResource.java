@@ -11,6 +11,7 @@ import dev.belay.decision.membership.MemberList;
 import dev.belay.decision.membership.MemberList.Member;
 import dev.belay.decision.membership.MembershipInput;
 import dev.belay.decision.membership.MembershipLife;
+import dev.belay.feature.access.Secrets;
 import dev.belay.http.Answers;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
@@ -37,6 +38,7 @@ public final class MembershipResource {
     private static final int MOST_NAME = 60;
     private static final int MOST_ADDRESS = 255;
     private static final int MOST_KEY = 60;
+    private static final int MOST_TOKEN = 60;
 
     private final Admin admin;
     private final Carrier carrier;
@@ -105,11 +107,11 @@ public final class MembershipResource {
 
     public CompletionStage<HttpResponse> invite(HttpRequest request) {
         Query.of(request);
-        var token = JoinToken.make();
+        var token = Secrets.joinToken();
         return carry(
                         Optional.of(Caller.of(request)),
                         "create join token",
-                        new MembershipInput.Invite(JoinToken.hash(token)),
+                        new MembershipInput.Invite(Secrets.hash(token)),
                         "Retrying is safe: an unused token expires within an hour")
                 .thenApply(_ ->
                         Answers.json(
@@ -247,9 +249,8 @@ public final class MembershipResource {
                         nameForm);
         var insteadOf = fields.text("insteadOf", MOST_NAME, nameForm, MembershipResource::isName);
         return new MembershipInput.Enter(
-                JoinToken.hash(
-                        fields.required(
-                                "token", fields.text("token", JoinToken.MOST), "the token")),
+                Secrets.hash(
+                        fields.required("token", fields.text("token", MOST_TOKEN), "the token")),
                 new ServerName(name.isEmpty() ? "none" : name),
                 fields.flag("witness", false),
                 fields.required(

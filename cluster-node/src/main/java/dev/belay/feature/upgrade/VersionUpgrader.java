@@ -8,6 +8,7 @@ import dev.belay.cluster.RememberedVersion;
 import dev.belay.cluster.VersionRise;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.model.ServerName;
+import dev.belay.os.Failures;
 import dev.belay.os.PeriodicTask;
 import dev.belay.persistence.raft.RaftJournal;
 import java.time.Duration;
@@ -17,7 +18,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
@@ -148,22 +148,16 @@ public final class VersionUpgrader implements AutoCloseable {
         return lacking.isEmpty()
                 ? raise(VersionRise.target(builds.values()))
                         .<Outcome<Versions>>thenApply(_ -> new Outcome.Done<>(versions()))
-                        .exceptionally(
-                                failure -> new Outcome.Refused<>(Reason.CONFLICT, inWords(failure)))
+                        .exceptionally(failure ->
+                                new Outcome.Refused<>(
+                                        Reason.CONFLICT,
+                                        String.valueOf(Failures.unwrap(failure).getMessage())))
                 : CompletableFuture.completedFuture(
                         new Outcome.Refused<>(
                                 Reason.CONFLICT,
                                 "This requires Belay %s on all nodes: %s"
                                         .formatted(
                                                 Build.own().release(), inWords(lacking, builds))));
-    }
-
-    private static String inWords(Throwable failure) {
-        var why =
-                failure instanceof CompletionException && failure.getCause() != null
-                        ? failure.getCause()
-                        : failure;
-        return String.valueOf(why.getMessage());
     }
 
     /** Why the cluster cannot do yet what needs this version; empty: it can. */

@@ -8,8 +8,8 @@ import dev.belay.input.Fields;
 import dev.belay.model.CdromSpec;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.DiskSpec;
+import dev.belay.model.Fault;
 import dev.belay.model.VmSpec;
-import dev.belay.spec.SpecParser.Fault;
 import dev.belay.spec.SpecReader;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,25 +24,6 @@ import java.util.stream.Stream;
 public record ImageResolver(Images known) {
     static ImageResolver of(Admin admin) {
         return new ImageResolver(admin.images());
-    }
-
-    /** A specification as people read and write it: with the images' names alone. */
-    public static VmSpec shown(VmSpec spec) {
-        return spec.withDisks(
-                        spec.disks().stream()
-                                .map(disk ->
-                                        disk.path()
-                                                .map(ClusterImage::shown)
-                                                .map(disk::withPath)
-                                                .orElse(disk))
-                                .toList())
-                .withCdroms(
-                        spec.cdroms().stream()
-                                .map(drive ->
-                                        new CdromSpec(
-                                                drive.name(),
-                                                drive.image().map(ClusterImage::shown)))
-                                .toList());
     }
 
     /**

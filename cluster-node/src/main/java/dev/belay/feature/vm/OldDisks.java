@@ -6,7 +6,6 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
-import dev.belay.http.RequestBody;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.ServerName;
@@ -57,9 +56,9 @@ record OldDisks(boolean wanted, Optional<Epoch> of, Optional<VmName> from) {
     }
 
     /** The same specifications; cloud-init knows the guest whose disks they go on with. */
-    RequestBody.Specs known(RequestBody.Specs specs) {
+    SpecBody.Specs known(SpecBody.Specs specs) {
         return from.map(earlier ->
-                        new RequestBody.Specs(
+                        new SpecBody.Specs(
                                 specs.all().stream()
                                         .map(spec ->
                                                 spec.withCloudInit(

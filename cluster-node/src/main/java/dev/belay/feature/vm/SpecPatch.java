@@ -3,11 +3,12 @@ package dev.belay.feature.vm;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.RequestBody;
+import dev.belay.input.Amounts;
 import dev.belay.input.Fields;
 import dev.belay.model.DiskSpec;
+import dev.belay.model.Fault;
 import dev.belay.model.Firmware;
 import dev.belay.model.VmSpec;
-import dev.belay.spec.SpecParser;
 import dev.belay.spec.SpecReader;
 import java.util.HashMap;
 import java.util.List;
@@ -62,7 +63,7 @@ record SpecPatch(
 
     private static Size size(Fields disk) {
         var name = disk.required("name", disk.text("name", 200), "a disk name");
-        int size = disk.mebibytes("sizeMiB", 1, SpecReader.MOST_DISK_MIB, Optional.empty());
+        int size = disk.mebibytes("sizeMiB", 1, Amounts.MOST_DISK_MIB, Optional.empty());
         disk.refuseOthers();
         return new Size(name, size);
     }
@@ -74,9 +75,7 @@ record SpecPatch(
         if (secureBoot2023.orElse(false) && spec.firmware() != Firmware.UEFI_SECURE) {
             throw RequestBody.invalid(
                     Problem.Code.INVALID_BODY,
-                    List.of(
-                            new SpecParser.Fault(
-                                    "secureBoot2023", "requires firmware: uefi-secure")));
+                    List.of(new Fault("secureBoot2023", "requires firmware: uefi-secure")));
         }
         return spec.withSecureBoot2023(secureBoot2023.orElse(spec.secureBoot2023()))
                 .withCpus(cpus.orElse(spec.cpus()))
@@ -112,8 +111,7 @@ record SpecPatch(
     }
 
     private static ProblemException refusal(String why) {
-        return RequestBody.invalid(
-                Problem.Code.INVALID_BODY, List.of(new SpecParser.Fault("disks", why)));
+        return RequestBody.invalid(Problem.Code.INVALID_BODY, List.of(new Fault("disks", why)));
     }
 
     private DiskSpec resized(DiskSpec disk) {

@@ -11,12 +11,12 @@ import dev.belay.http.ProblemException;
 import dev.belay.http.RequestBody;
 import dev.belay.model.CdromSpec;
 import dev.belay.model.ClusterImage;
+import dev.belay.model.Fault;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.replica.Fitness;
-import dev.belay.spec.SpecParser;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -60,7 +60,7 @@ record VmChange(Admin admin, VmCreation creation) {
 
     static Wish read(HttpRequest request) {
         var body = (HttpEntity.Strict) request.entity();
-        var specs = RequestBody.specs(body);
+        var specs = SpecBody.specs(body);
         if (specs.all().size() != 1) {
             throw new ProblemException(
                     Code.MALFORMED_BODY,
@@ -68,7 +68,7 @@ record VmChange(Admin admin, VmCreation creation) {
                             .formatted(specs.all().size()),
                     "Use a separate file for each VM.");
         }
-        return new Wish(specs.all().getFirst(), RequestBody.names(body, "level"));
+        return new Wish(specs.all().getFirst(), SpecBody.names(body, "level"));
     }
 
     static Wish read(VmName vm, HttpRequest request) {
@@ -77,7 +77,7 @@ record VmChange(Admin admin, VmCreation creation) {
             throw RequestBody.invalid(
                     Code.INVALID_SPEC,
                     List.of(
-                            new SpecParser.Fault(
+                            new Fault(
                                     "name",
                                     "must match '%s' in the request path, but got '%s'; VMs cannot be renamed"
                                             .formatted(vm, wish.spec().name()))));

@@ -2,10 +2,11 @@ package dev.belay.feature.vm;
 
 import dev.belay.admin.Admin;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.fit.ResourceConflicts;
+import dev.belay.decision.vm.fit.ResourceConflicts.Other;
 import dev.belay.decision.vm.life.VmLevels;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.feature.vm.ResourceConflicts.Other;
 import dev.belay.http.Answers;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
@@ -17,6 +18,7 @@ import dev.belay.http.RequestBody;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.os.Failures;
 import dev.belay.replica.Fitness;
 import dev.belay.spec.CloudInitReader;
 import java.util.ArrayList;
@@ -25,7 +27,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
@@ -74,10 +75,9 @@ record VmCreation(
         var disks = OldDisks.of(query);
         boolean start = query.flag("start", true);
         boolean ifMissing = query.flag("ifMissing", false);
-        var specs =
-                withImages(disks.known(RequestBody.specs((HttpEntity.Strict) request.entity())));
+        var specs = withImages(disks.known(SpecBody.specs((HttpEntity.Strict) request.entity())));
         var theirs = caller.theirs(admin);
-        specs.all().forEach(spec -> SpecPermissions.check(caller, spec, Optional.empty(), theirs));
+        specs.all().forEach(spec -> caller.mustBeAllowed(spec, Optional.empty(), theirs));
         disks.from().ifPresent(caller::mustBeFor);
         refuseTooMany(specs.all());
         if (query.flag("dryRun", false)) {
@@ -111,9 +111,9 @@ record VmCreation(
                         : makeOne(all.getFirst(), start, ifMissing, disks));
     }
 
-    private RequestBody.Specs withImages(RequestBody.Specs wished) {
+    private SpecBody.Specs withImages(SpecBody.Specs wished) {
         var images = ImageResolver.of(admin);
-        return new RequestBody.Specs(
+        return new SpecBody.Specs(
                 wished.all().stream().map(spec -> images.in(spec, known(spec.name()))).toList(),
                 wished.several());
     }
@@ -143,7 +143,7 @@ record VmCreation(
 
     /** In a request for several VMs, puts the VM's name before the problem. */
     private static <T> CompletionStage<T> naming(
-            VmSpec spec, RequestBody.Specs specs, Supplier<CompletionStage<T>> work) {
+            VmSpec spec, SpecBody.Specs specs, Supplier<CompletionStage<T>> work) {
         CompletionStage<T> done;
         try {
             done = work.get();
@@ -153,7 +153,7 @@ record VmCreation(
         return specs.several()
                 ? done.exceptionallyCompose(thrown ->
                         CompletableFuture.failedFuture(
-                                cause(thrown) instanceof ProblemException e
+                                Failures.unwrap(thrown) instanceof ProblemException e
                                         ? new ProblemException(
                                                 e.problem()
                                                         .with(
@@ -239,7 +239,7 @@ record VmCreation(
                                         admin.vms().stream().map(Other::of),
                                         together.stream().map(Other::of))
                                 .toList(),
-                        caller);
+                        caller::shown);
         if (!faults.isEmpty()) {
             throw RequestBody.invalid(Code.INVALID_SPEC, faults);
         }
@@ -302,7 +302,7 @@ record VmCreation(
     private CompletionStage<HttpResponse> madeMeanwhile(
             Make make, Throwable thrown, boolean ifMissing, OldDisks disks) {
         boolean taken =
-                cause(thrown) instanceof ProblemException e
+                Failures.unwrap(thrown) instanceof ProblemException e
                         && e.problem().code() == Code.NAME_TAKEN;
         return taken
                 ? shown(make.spec().name())
@@ -392,7 +392,7 @@ record VmCreation(
                 .handle((_, failure) -> Optional.ofNullable(failure))
                 .thenCompose(failure ->
                         failure.isPresent()
-                                ? takeAway(plans, made, cause(failure.get()))
+                                ? takeAway(plans, made, Failures.unwrap(failure.get()))
                                 : startInTurn(plans, start));
     }
 
@@ -474,7 +474,7 @@ record VmCreation(
 
     /** Whether a VM may have been made although its creation failed. */
     private static boolean isUnknown(Throwable failure) {
-        return !(cause(failure) instanceof ProblemException e)
+        return !(Failures.unwrap(failure) instanceof ProblemException e)
                 || e.problem().code() == Code.OUTCOME_UNKNOWN;
     }
 
@@ -496,10 +496,5 @@ record VmCreation(
         var stages = from.stream().map(work).map(CompletionStage::toCompletableFuture).toList();
         return CompletableFuture.allOf(stages.toArray(CompletableFuture[]::new))
                 .thenApply(_ -> stages.stream().map(CompletableFuture::join).toList());
-    }
-
-    private static Throwable cause(Throwable thrown) {
-        var cause = thrown.getCause();
-        return thrown instanceof CompletionException && cause != null ? cause(cause) : thrown;
     }
 }

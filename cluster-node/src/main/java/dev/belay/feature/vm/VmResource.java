@@ -3,6 +3,7 @@ package dev.belay.feature.vm;
 import dev.belay.admin.Admin;
 import dev.belay.admin.Admin.Outcome;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.fit.ResourceConflicts;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -175,7 +176,7 @@ public final class VmResource {
                     }
                     var now = there.state().vm().spec();
                     var wished = ImageResolver.of(admin).in(wish.apply(now), Optional.of(now));
-                    SpecPermissions.check(caller, wished, Optional.of(now), caller.theirs(admin));
+                    caller.mustBeAllowed(wished, Optional.of(now), caller.theirs(admin));
                     return changes.of(there.state(), wished);
                 });
     }

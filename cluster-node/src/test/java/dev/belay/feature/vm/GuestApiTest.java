@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.http.TestNode;
+import dev.belay.input.Documents;
 import dev.belay.spec.SpecParser;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -112,7 +113,7 @@ class GuestApiTest {
         var order = node.admin.backup.orElseThrow();
         assertThat(order.keep()).isEqualTo(7);
         assertThat(order.folder()).matches("/backup/web-\\d{8}-\\d{6}");
-        assertThat(SpecParser.parse(order.specification(), SpecParser.Syntax.JSON))
+        assertThat(SpecParser.parse(order.specification(), Documents.Syntax.JSON))
                 .isInstanceOfSatisfying(
                         SpecParser.Parsed.class,
                         parsed ->

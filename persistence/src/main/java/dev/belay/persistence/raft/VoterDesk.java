@@ -1,5 +1,6 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.os.Failures;
 import dev.belay.persistence.raft.WireReader.MalformedException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -8,7 +9,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
@@ -354,7 +354,10 @@ final class VoterDesk {
             return new VoterAnswer.Applied(
                     message == null ? new byte[0] : message.getContent().toByteArray());
         }
-        var why = failure != null ? unwrap(failure) : reply == null ? null : reply.getException();
+        var why =
+                failure != null
+                        ? Failures.unwrap(failure)
+                        : reply == null ? null : reply.getException();
         return switch (why) {
             case StateMachineException broken -> new VoterAnswer.Failed(broken.toString());
             case NotLeaderException not when not.getSuggestedLeader() != null ->
@@ -362,11 +365,5 @@ final class VoterDesk {
                             not.getSuggestedLeader().getId().toString(), not.toString());
             case null, default -> new VoterAnswer.Elsewhere("", Objects.toString(why));
         };
-    }
-
-    private static Throwable unwrap(Throwable failure) {
-        return failure instanceof CompletionException && failure.getCause() != null
-                ? failure.getCause()
-                : failure;
     }
 }

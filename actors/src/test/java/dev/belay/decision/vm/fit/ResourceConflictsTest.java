@@ -1,4 +1,4 @@
-package dev.belay.feature.vm;
+package dev.belay.decision.vm.fit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -36,5 +36,19 @@ class ResourceConflictsTest {
 
     private static Waiting waiting(String server) {
         return new Waiting(withDataOn(OTHER, server), List.of());
+    }
+
+    @Test
+    void twoSpellingsOfAPathAreOneFile() {
+        var own = withDataOn(new VmName("own"), "alpha").spec();
+        for (var path : List.of("/srv//./data.raw", "/../tmp/../srv/data.raw", "/srv/x/data.raw")) {
+            var other =
+                    VmSpec.of(OTHER, 128).withDisks(List.of(own.disks().getFirst().withPath(path)));
+            assertThat(
+                            ResourceConflicts.faults(
+                                    own, List.of(ResourceConflicts.Other.of(other)), VmName::value))
+                    .as(path)
+                    .hasSize(path.contains("/x/") ? 0 : 1);
+        }
     }
 }

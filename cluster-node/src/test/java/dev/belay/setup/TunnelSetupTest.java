@@ -1,4 +1,4 @@
-package dev.belay.node;
+package dev.belay.setup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -10,9 +10,9 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-class OwnTunnelTest {
+class TunnelSetupTest {
     private static WireGuard probe(String failing, String answer) {
-        return OwnTunnel.certain(
+        return TunnelSetup.certain(
                 WireGuard.here(
                         (_, command) ->
                                 new SystemTools.Printed(

@@ -1,34 +1,33 @@
-package dev.belay.feature.vm;
+package dev.belay.decision.vm.fit;
 
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Stopped;
-import dev.belay.http.Caller;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
+import dev.belay.model.Fault;
 import dev.belay.model.NicSpec;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
-import dev.belay.spec.SpecParser.Fault;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 
 /** What a new VM may not have, because another VM has it: copied specifications have it twice. */
-final class ResourceConflicts {
+public final class ResourceConflicts {
     private ResourceConflicts() {}
 
     /**
      * @param servers where its local disks can be; empty: anywhere
      */
-    record Other(VmSpec spec, Set<ServerName> servers) {
+    public record Other(VmSpec spec, Set<ServerName> servers) {
         /** Of a VM that is stopped, another one may use the disks: to mend them, say. */
-        static Other of(Present vm) {
+        public static Other of(Present vm) {
             var all = of(vm.vm());
             return vm instanceof Stopped
                     ? new Other(all.spec().withDisks(List.of()), all.servers())
@@ -39,12 +38,16 @@ final class ResourceConflicts {
             return vm.legs().isEmpty() ? of(vm.spec()) : new Other(vm.spec(), vm.legs());
         }
 
-        static Other of(VmSpec spec) {
+        public static Other of(VmSpec spec) {
             return new Other(spec, Set.copyOf(spec.placement().only()));
         }
     }
 
-    static List<Fault> faults(VmSpec spec, Collection<Other> others, Caller caller) {
+    /**
+     * @param shown names a VM, unless the user may not see it
+     */
+    public static List<Fault> faults(
+            VmSpec spec, Collection<Other> others, Function<VmName, String> shown) {
         var servers = Set.copyOf(spec.placement().only());
         var faults = new ArrayList<Fault>();
         for (var other : others) {
@@ -66,7 +69,7 @@ final class ResourceConflicts {
                                     "nics[%d].mac".formatted(k),
                                     "%s already uses %s on %s, and a duplicate would disrupt both VMs' traffic. Choose another MAC address, or omit it to generate one"
                                             .formatted(
-                                                    caller.shown(other.spec().name()),
+                                                    shown.apply(other.spec().name()),
                                                     own.mac(),
                                                     own.bridge())));
                 }
@@ -76,7 +79,7 @@ final class ResourceConflicts {
     }
 
     /** A VM that runs, or is to run, and uses a disk of this one. */
-    static Optional<VmName> borrower(Vm vm, Collection<Present> vms) {
+    public static Optional<VmName> borrower(Vm vm, Collection<Present> vms) {
         var own = Other.of(vm);
         return vms.stream()
                 .map(Other::of)
@@ -86,7 +89,7 @@ final class ResourceConflicts {
     }
 
     /** Tells of VMs that are stopped, and cannot start as long as this one uses their disks. */
-    static List<String> warnings(VmSpec spec, Collection<Present> vms) {
+    public static List<String> warnings(VmSpec spec, Collection<Present> vms) {
         return vms.stream()
                 .filter(Stopped.class::isInstance)
                 .map(vm -> Other.of(vm.vm()))
@@ -150,8 +153,19 @@ final class ResourceConflicts {
                         .equals(other.path().map(ResourceConflicts::file));
     }
 
-    private static Path file(String path) {
-        return Path.of(path).normalize();
+    /** The segments of a path, with {@code .} and {@code ..} resolved. */
+    private static List<String> file(String path) {
+        var segments = new ArrayList<String>();
+        for (var segment : path.split("/", -1)) {
+            if (segment.equals("..")) {
+                if (!segments.isEmpty()) {
+                    segments.removeLast();
+                }
+            } else if (!segment.isEmpty() && !segment.equals(".")) {
+                segments.add(segment);
+            }
+        }
+        return segments;
     }
 
     /**

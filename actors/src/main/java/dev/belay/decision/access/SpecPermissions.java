@@ -1,14 +1,12 @@
-package dev.belay.feature.vm;
+package dev.belay.decision.access;
 
-import dev.belay.http.Caller;
-import dev.belay.http.ProblemException;
-import dev.belay.input.Fields;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.KernelBoot;
 import dev.belay.model.NicSpec;
 import dev.belay.model.VmSpec;
 import java.util.Collection;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -19,7 +17,7 @@ import java.util.stream.Stream;
  * the files that it names, and those of other VMs are on the same servers; and it hears who else is
  * on its bridge. Images of the cluster are for everybody.
  */
-final class SpecPermissions {
+public final class SpecPermissions {
     private SpecPermissions() {}
 
     /**
@@ -30,41 +28,32 @@ final class SpecPermissions {
      */
     private record HostResource(String how, String name) {}
 
+    /** Why a specification is refused, and the files or bridges in question. */
+    public record Denial(String why, List<String> names) {}
+
     /**
      * @param now what the VM has already; empty: it is new
      * @param theirs all VMs for which their role holds
-     * @throws ProblemException they may not have that VM so
      */
-    static void check(Caller caller, VmSpec wish, Optional<VmSpec> now, Collection<VmSpec> theirs) {
-        caller.mustBeFor(wish.name());
-        if (caller.may().isForAllVms()) {
-            return;
+    public static Optional<Denial> denial(
+            Allowance may, VmSpec wish, Optional<VmSpec> now, Collection<VmSpec> theirs) {
+        if (may.isForAllVms()) {
+            return Optional.empty();
         }
-        refuse(
-                without(files(wish), now.map(SpecPermissions::files).orElse(Set.of())),
-                "Files on the servers may belong to other users, so you need the operator role for all VMs to attach or change");
-        refuse(
-                without(
-                        bridges(wish),
-                        theirs.stream()
-                                .flatMap(vm -> bridges(vm).stream())
-                                .collect(Collectors.toSet())),
-                "You need the operator role for all VMs to connect to a bridge that none of your VMs uses");
+        var known = theirs.stream().flatMap(vm -> bridges(vm).stream()).collect(Collectors.toSet());
+        return denial(
+                        without(files(wish), now.map(SpecPermissions::files).orElse(Set.of())),
+                        "Files on the servers may belong to other users, so you need the operator role for all VMs to attach or change")
+                .or(() ->
+                        denial(
+                                without(bridges(wish), known),
+                                "You need the operator role for all VMs to connect to a bridge that none of your VMs uses"));
     }
 
-    private static void refuse(Set<HostResource> more, String why) {
-        if (!more.isEmpty()) {
-            throw new ProblemException(
-                    Caller.forbidden(
-                            why
-                                    + ": "
-                                    + more.stream()
-                                            .map(HostResource::name)
-                                            .map(Fields::shown)
-                                            .distinct()
-                                            .sorted()
-                                            .collect(Collectors.joining(", "))));
-        }
+    private static Optional<Denial> denial(Set<HostResource> more, String why) {
+        return more.isEmpty()
+                ? Optional.empty()
+                : Optional.of(new Denial(why, more.stream().map(HostResource::name).toList()));
     }
 
     private static Set<HostResource> without(Set<HostResource> wished, Set<HostResource> has) {

@@ -1,10 +1,9 @@
-package dev.belay.feature.backup;
+package dev.belay.decision.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.CopyStage;
 import dev.belay.decision.Past;
-import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.Desired;

@@ -1,17 +1,16 @@
-package dev.belay.feature.backup;
+package dev.belay.decision.backup;
 
-import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.RunRight;
 import java.util.List;
 import java.util.stream.Stream;
 
 /** Finds the complete, current copies of a VM's disks. A copy that is being filled is not one. */
-final class CompleteCopies {
+public final class CompleteCopies {
     private CompleteCopies() {}
 
     /** Lists the copy that no guest uses first. */
-    static List<BackupJob.Disks> of(VmState.Present vm) {
+    public static List<BackupJob.Disks> of(VmState.Present vm) {
         return switch (vm) {
             case VmState.Running s ->
                     inUse(
@@ -43,7 +42,7 @@ final class CompleteCopies {
     }
 
     /** Explains why there is none. */
-    static String why(VmState.Present vm) {
+    public static String why(VmState.Present vm) {
         var name = vm.vm().spec().name();
         return switch (vm) {
             case VmState.Copying _ ->

@@ -1,0 +1,21 @@
+package dev.belay.decision.image;
+
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.ClusterImage;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import java.util.Collection;
+import java.util.List;
+
+/** An image cannot be removed while a VM's specification names it. */
+public final class ImageUsers {
+    private ImageUsers() {}
+
+    public static List<VmName> of(ClusterImage image, Collection<Present> vms) {
+        return vms.stream()
+                .map(vm -> vm.vm().spec())
+                .filter(spec -> spec.files().anyMatch(image.reference()::equals))
+                .map(VmSpec::name)
+                .toList();
+    }
+}

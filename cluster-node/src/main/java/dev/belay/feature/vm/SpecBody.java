@@ -1,0 +1,38 @@
+package dev.belay.feature.vm;
+
+import dev.belay.http.Problem.Code;
+import dev.belay.http.RequestBody;
+import dev.belay.model.VmSpec;
+import dev.belay.spec.SpecParser;
+import java.util.List;
+import org.apache.pekko.http.javadsl.model.HttpEntity;
+
+/** Reads VM specifications from a request body. */
+final class SpecBody {
+    private static final String A_SPEC = "a VM specification";
+
+    private SpecBody() {}
+
+    /**
+     * @param several whether they came as several documents or as a list; the answer is a list then
+     */
+    public record Specs(List<VmSpec> all, boolean several) {}
+
+    public static Specs specs(HttpEntity.Strict body) {
+        var syntax = RequestBody.syntax(body.getContentType());
+        return switch (SpecParser.parse(RequestBody.text(body, A_SPEC), syntax)) {
+            case SpecParser.Parsed(var spec) -> new Specs(List.of(spec), false);
+            case SpecParser.Several(var specs) -> new Specs(specs, true);
+            case SpecParser.Malformed(var why) -> throw RequestBody.malformed(A_SPEC, why);
+            case SpecParser.Invalid(var faults) ->
+                    throw RequestBody.invalid(Code.INVALID_SPEC, faults);
+        };
+    }
+
+    /** Whether one of the specifications in the body has a value for that field. */
+    public static boolean names(HttpEntity.Strict body, String field) {
+        return SpecParser.objects(
+                        RequestBody.text(body, A_SPEC), RequestBody.syntax(body.getContentType()))
+                .anyMatch(node -> node.hasNonNull(field));
+    }
+}
