@@ -116,6 +116,7 @@ class ArchitectureTest {
                         "dev.belay.node..",
                         "dev.belay.qemu..",
                         "dev.belay.http..",
+                        "dev.belay.feature..",
                         "dev.belay.cli..")
                 .check(CLASSES);
     }
@@ -128,11 +129,7 @@ class ArchitectureTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage(
-                        "dev.belay.vm",
-                        "dev.belay.server",
-                        "dev.belay.calm",
-                        "dev.belay.entity",
-                        "dev.belay.admin")
+                        "dev.belay.vm", "dev.belay.server", "dev.belay.entity", "dev.belay.admin")
                 .check(CLASSES);
     }
 

@@ -3,9 +3,10 @@ package dev.belay.system;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 
 import com.tngtech.archunit.core.domain.JavaClasses;
+import dev.belay.http.Resource;
 import org.junit.jupiter.api.Test;
 
-/** Dependencies point one way: lab, doctor → node → (http, cli, qemu), persistence → actors. */
+/** Dependencies point one way: between modules, and away from QEMU. */
 class ModuleWallsTest {
     private static final JavaClasses CLASSES = ProductClasses.ALL;
 
@@ -26,6 +27,7 @@ class ModuleWallsTest {
                 .resideInAnyPackage(
                         "dev.belay.persistence..",
                         "dev.belay.node..",
+                        "dev.belay.feature..",
                         "dev.belay.qemu..",
                         "dev.belay.http..",
                         "dev.belay.cli..",
@@ -45,6 +47,7 @@ class ModuleWallsTest {
                 .dependOnClassesThat()
                 .resideInAnyPackage(
                         "dev.belay.node..",
+                        "dev.belay.feature..",
                         "dev.belay.qemu..",
                         "dev.belay.http..",
                         "dev.belay.cli..",
@@ -84,10 +87,27 @@ class ModuleWallsTest {
         noClasses()
                 .that()
                 .resideOutsideOfPackages(
-                        "dev.belay.qemu..", "dev.belay.node..", "dev.belay.doctor..")
+                        "dev.belay.qemu..",
+                        "dev.belay.node..",
+                        "dev.belay.config",
+                        "dev.belay.doctor..")
                 .should()
                 .dependOnClassesThat()
                 .resideInAPackage("dev.belay.qemu..")
+                .check(CLASSES);
+    }
+
+    @Test
+    void handlersReachTheClusterOnlyThroughTheAdminInterfaces() {
+        noClasses()
+                .that()
+                .implement(Resource.class)
+                .should()
+                .dependOnClassesThat()
+                .resideInAnyPackage(
+                        "dev.belay.persistence..",
+                        "org.apache.pekko.cluster..",
+                        "dev.belay.feature")
                 .check(CLASSES);
     }
 }

@@ -1,15 +1,22 @@
 package dev.belay.system;
 
 import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
+import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayDeque;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -20,36 +27,117 @@ class RoomsTest {
         return ProductClasses.ALL.that(JavaClass.Predicates.resideInAPackage(room + ".."));
     }
 
-    /** overview → vm → cluster → server → the words that all share ← replica. */
+    /**
+     * Checks that a package uses only packages of later layers.
+     *
+     * @param layers from top to bottom; each names packages below {@code root}, and "." is the root
+     */
+    private static void assertLayers(String root, String... layers) {
+        var depth = new HashMap<String, Integer>();
+        for (int k = 0; k < layers.length; k++) {
+            for (var name : layers[k].split(" ", -1)) {
+                depth.put(name, k);
+            }
+        }
+        var upward = new TreeSet<String>();
+        for (var type : classes(root)) {
+            var from = layer(root, type, depth.keySet());
+            assertThat(depth).as("the layer of %s", type.getName()).containsKey(from);
+            for (var dependency : type.getDirectDependenciesFromSelf()) {
+                var target = dependency.getTargetClass().getBaseComponentType();
+                var to = layer(root, target, depth.keySet());
+                if (!to.equals(from)
+                        && depth.getOrDefault(to, layers.length) <= depth.getOrDefault(from, 0)) {
+                    upward.add(file(type) + " -> " + file(target));
+                }
+            }
+        }
+        assertThat(upward).isEmpty();
+    }
+
+    /** Returns the longest of the names that is the type's package or one above it. */
+    private static String layer(String root, JavaClass type, Set<String> names) {
+        var name = type.getPackageName() + ".";
+        return name.equals(root + ".")
+                ? "."
+                : names.stream()
+                        .filter(one -> name.startsWith(root + "." + one + "."))
+                        .max(Comparator.comparing(String::length))
+                        .orElse(name);
+    }
+
     @Test
     void decisionsKnowOnlyWhatIsBelowThem() {
-        layeredArchitecture()
-                .consideringOnlyDependenciesInLayers()
-                .layer("overview")
-                .definedBy("dev.belay.decision.status")
-                .layer("vm")
-                .definedBy("dev.belay.decision.vm..")
-                .layer("cluster")
-                .definedBy("dev.belay.decision.cluster")
-                .layer("server")
-                .definedBy("dev.belay.decision.server")
-                .layer("replica")
-                .definedBy("dev.belay.decision.replica")
-                .layer("words")
-                .definedBy("dev.belay.decision")
-                .whereLayer("overview")
-                .mayNotBeAccessedByAnyLayer()
-                .whereLayer("vm")
-                .mayOnlyBeAccessedByLayers("overview")
-                .whereLayer("replica")
-                .mayNotBeAccessedByAnyLayer()
-                .whereLayer("cluster")
-                .mayOnlyBeAccessedByLayers("overview", "vm")
-                .whereLayer("server")
-                .mayOnlyBeAccessedByLayers("overview", "vm", "cluster")
-                .whereLayer("words")
-                .mayNotAccessAnyLayer()
-                .check(classes("dev.belay.decision"));
+        assertLayers(
+                "dev.belay.decision",
+                "alert drill",
+                "status",
+                "backup image membership upgrade",
+                "vm",
+                "cluster",
+                "server",
+                "replica access encryption drill.plan",
+                ".");
+    }
+
+    @Test
+    void packagesKnowOnlyWhatIsBelowThem() {
+        assertLayers(
+                "dev.belay",
+                ".",
+                "lab doctor setup",
+                "node",
+                "feature",
+                "cli fencing",
+                "config spec",
+                "http qemu tunnel health installed",
+                "tls backup",
+                "input persistence",
+                "admin",
+                "vm server",
+                "entity cluster",
+                "replica",
+                "os decision",
+                "model");
+    }
+
+    @Test
+    void aFeatureUsesOnlyFeaturesBelowIt() {
+        assertLayers(
+                "dev.belay.feature",
+                "alert backup drill encryption image membership upgrade",
+                "access status",
+                "server vm",
+                ".");
+    }
+
+    @Test
+    void commandGroupsHaveNoCycles() {
+        slices().matching("dev.belay.cli.(*)")
+                .should()
+                .beFreeOfCycles()
+                .check(classes("dev.belay.cli"));
+    }
+
+    @Test
+    void noPackageOrFileOutgrowsItsJob() throws IOException {
+        var sizes = new HashMap<Path, Integer>();
+        for (var module : List.of("actors", "cluster-node")) {
+            try (var files = Files.walk(Path.of("../..", module, "src/main/java"))) {
+                for (var file : files.filter(Files::isRegularFile).toList()) {
+                    assertThat(Files.readAllLines(file).size())
+                            .as("lines of %s", file)
+                            .isLessThanOrEqualTo(600);
+                    if (module.equals("cluster-node") && !file.toString().contains("/qemu/")) {
+                        sizes.merge(file.getParent(), 1, Integer::sum);
+                    }
+                }
+            }
+        }
+        assertThat(sizes)
+                .isNotEmpty()
+                .allSatisfy((directory, files) ->
+                        assertThat(files).as("files in %s", directory).isLessThanOrEqualTo(30));
     }
 
     /** words → life → fit → state */

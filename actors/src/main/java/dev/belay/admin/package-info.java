@@ -1,4 +1,4 @@
-/** The interface between the HTTP API and the cluster. */
+/** The admin actor, and the three interfaces through which features reach the cluster. */
 @NullMarked
 package dev.belay.admin;
 

@@ -2,6 +2,7 @@ package dev.belay.cluster;
 
 import static dev.belay.cluster.Lifeline.ASCII;
 
+import dev.belay.os.PeriodicTask;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -15,22 +16,18 @@ final class AskingOthers {
 
     private AskingOthers() {}
 
-    /** Starts a thread that asks one node after the other until the process ends. */
-    static void start(String name, NodeDirectory directory, Consumer<NodeDirectory.Node> ask) {
-        Thread.ofVirtual()
-                .name(name)
-                .start(() -> {
-                    try {
-                        while (true) {
-                            directory.nodes().stream()
-                                    .filter(node -> !node.name().equals(directory.self()))
-                                    .forEach(ask);
-                            Thread.sleep(PAUSE);
-                        }
-                    } catch (InterruptedException _) {
-                        Thread.currentThread().interrupt();
-                    }
-                });
+    /** Returns a task that asks one node after the other. */
+    static PeriodicTask task(
+            String name, NodeDirectory directory, Consumer<NodeDirectory.Node> ask) {
+        return new PeriodicTask(
+                name,
+                "query the other nodes",
+                Duration.ZERO,
+                () -> PAUSE,
+                () ->
+                        directory.nodes().stream()
+                                .filter(node -> !node.name().equals(directory.self()))
+                                .forEach(ask));
     }
 
     /**

@@ -1,30 +1,14 @@
 package dev.belay.cluster;
 
+import dev.belay.decision.Singleton;
 import dev.belay.decision.access.AccessEvent;
-import dev.belay.decision.access.AccessLife;
 import dev.belay.decision.access.Accounts;
-import dev.belay.decision.access.Asked;
-import dev.belay.decision.backup.BackupPlanEvent;
-import dev.belay.decision.backup.BackupPlanLife;
-import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.cluster.ClusterLife;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.cluster.Disarming;
-import dev.belay.decision.drill.plan.DrillPlan;
-import dev.belay.decision.drill.plan.DrillPlanEvent;
-import dev.belay.decision.drill.plan.DrillPlanLife;
-import dev.belay.decision.encryption.Encryption;
-import dev.belay.decision.encryption.EncryptionEvent;
-import dev.belay.decision.encryption.EncryptionLife;
-import dev.belay.decision.image.ImageEvent;
-import dev.belay.decision.image.ImageLife;
-import dev.belay.decision.image.Images;
-import dev.belay.decision.membership.MemberList;
-import dev.belay.decision.membership.MembershipEvent;
-import dev.belay.decision.membership.MembershipLife;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerHistory;
 import dev.belay.decision.server.ServerState;
@@ -89,6 +73,7 @@ public final class ClusterModel implements AutoCloseable {
     private final Map<ServerName, ServerState> servers = new ConcurrentHashMap<>();
     private final Map<String, Long> newest = new ConcurrentHashMap<>();
     private final BackupHistory backupHistory = new BackupHistory();
+    private final Singletons singletons = new Singletons();
     private final Semaphore news = new Semaphore(1);
     private final Thread follower;
 
@@ -99,13 +84,9 @@ public final class ClusterModel implements AutoCloseable {
     private volatile long readTo;
 
     private volatile ClusterState cluster = ClusterState.NEW;
-    private volatile MemberList roster = MemberList.NEW;
-    private volatile Accounts accounts = Accounts.NEW;
+
     private volatile Map<Accounts.Token, Expiry> tokenLifetimes = Map.of();
-    private volatile Encryption encryption = Encryption.NEW;
-    private volatile Images images = Images.NEW;
-    private volatile DrillPlan drills = DrillPlan.NEW;
-    private volatile BackupPlans backups = BackupPlans.NEW;
+
     private volatile Set<ServerName> reachable = Set.of();
 
     /** How often something here has changed. */
@@ -207,32 +188,11 @@ public final class ClusterModel implements AutoCloseable {
                     cluster = ClusterLife.apply(cluster, event);
                     countDisarming(event);
                 }
-                case MembershipEvent event -> roster = MembershipLife.apply(roster, event);
                 case AccessEvent event -> {
-                    var before = accounts.tokens();
-                    accounts = AccessLife.apply(accounts, event);
-                    if (!accounts.tokens().equals(before)) {
-                        var known = tokenLifetimes;
-                        tokenLifetimes =
-                                accounts.tokens().stream()
-                                        .collect(
-                                                Collectors.toUnmodifiableMap(
-                                                        token -> token,
-                                                        token ->
-                                                                known.getOrDefault(
-                                                                        token,
-                                                                        new Expiry(
-                                                                                event.at(),
-                                                                                token.pass()
-                                                                                        .end()))));
-                    }
+                    singletons.apply(event);
+                    noteTokens(event.at());
                 }
-                case Asked _ -> {} // What came of it follows.
-                case EncryptionEvent event -> encryption = EncryptionLife.apply(encryption, event);
-                case ImageEvent event -> images = ImageLife.apply(images, event);
-                case DrillPlanEvent event -> drills = DrillPlanLife.apply(drills, event);
-                case BackupPlanEvent event -> backups = BackupPlanLife.apply(backups, event);
-                default -> LOG.debug("ignoring unknown event: {}", entry);
+                default -> singletons.apply(entry.event());
             }
         } catch (RuntimeException e) {
             LOG.error(
@@ -244,6 +204,20 @@ public final class ClusterModel implements AutoCloseable {
         // Last: whoever looks at it first, and at a state then, has one that is as new.
         newest.merge(entry.persistenceId(), entry.sequenceNr(), Math::max);
         changes.incrementAndGet();
+    }
+
+    /** Remembers when each token was issued, which the accounts do not store. */
+    private void noteTokens(Instant at) {
+        var known = tokenLifetimes;
+        tokenLifetimes =
+                state(Singletons.ACCOUNTS).tokens().stream()
+                        .collect(
+                                Collectors.toUnmodifiableMap(
+                                        token -> token,
+                                        token ->
+                                                known.getOrDefault(
+                                                        token,
+                                                        new Expiry(at, token.pass().end()))));
     }
 
     private void keep(VmName name, VmState state) {
@@ -383,14 +357,8 @@ public final class ClusterModel implements AutoCloseable {
         return Map.copyOf(servers);
     }
 
-    /** The list of the cluster's nodes, if the journal has it. */
-    public MemberList roster() {
-        return roster;
-    }
-
-    /** Tells who may ask the cluster for something. */
-    public Accounts accounts() {
-        return accounts;
+    public <S> S state(Singleton<?, ?, S> singleton) {
+        return singletons.state(singleton);
     }
 
     public List<Concern> expiringTokens(Instant now) {
@@ -398,26 +366,6 @@ public final class ClusterModel implements AutoCloseable {
                 .flatMap(token ->
                         token.getValue().ofToken(token.getKey().pass().name(), now).stream())
                 .toList();
-    }
-
-    /** Whether nodes speak encrypted, and by whose keys. */
-    public Encryption encryption() {
-        return encryption;
-    }
-
-    /** The images that all servers shall have. */
-    public Images images() {
-        return images;
-    }
-
-    /** Which drills Belay begins by itself, and how the last ones went. */
-    public DrillPlan drills() {
-        return drills;
-    }
-
-    /** Which backups Belay makes by itself, and how the last ones went. */
-    public BackupPlans backups() {
-        return backups;
     }
 
     public BackupHistory backupHistory() {
@@ -451,7 +399,8 @@ public final class ClusterModel implements AutoCloseable {
     private ClusterView build(Optional<Disarming> disarming) {
         return new ClusterView(
                 servers.entrySet().stream()
-                        .filter(entry -> !roster.former().contains(entry.getKey()))
+                        .filter(entry ->
+                                !state(Singletons.MEMBERS).former().contains(entry.getKey()))
                         .sorted(Comparator.comparing(entry -> entry.getKey().value()))
                         .flatMap(entry -> view(entry.getKey(), entry.getValue()).stream())
                         .toList(),

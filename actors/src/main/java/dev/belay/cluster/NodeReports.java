@@ -1,6 +1,7 @@
 package dev.belay.cluster;
 
 import dev.belay.model.ServerName;
+import dev.belay.os.PeriodicTask;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
@@ -26,9 +27,9 @@ public final class NodeReports {
         this.own = own;
     }
 
-    /** Polls the other nodes until the process ends. */
-    public void start() {
-        AskingOthers.start("node-reports", directory, this::ask);
+    /** Returns the task that polls the other nodes. */
+    public PeriodicTask task() {
+        return AskingOthers.task("node-reports", directory, this::ask);
     }
 
     /** Returns nothing if the node has not reported lately: its problems are then unknown. */

@@ -1,6 +1,7 @@
 package dev.belay.cluster;
 
 import dev.belay.model.ServerName;
+import dev.belay.os.PeriodicTask;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Optional;
@@ -29,9 +30,9 @@ public final class OpenEndpoints {
         open.put(directory.self(), isOpen);
     }
 
-    /** Asks the other nodes again and again, until the process ends. */
-    public void start() {
-        AskingOthers.start("open-endpoints", directory, this::ask);
+    /** Returns the task that polls the other nodes. */
+    public PeriodicTask task() {
+        return AskingOthers.task("open-endpoints", directory, this::ask);
     }
 
     /**

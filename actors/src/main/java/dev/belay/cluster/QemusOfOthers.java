@@ -40,7 +40,7 @@ public final class QemusOfOthers implements OtherQemus {
 
     /** Asks the other nodes again and again, until the process ends. */
     public void start() {
-        AskingOthers.start("qemus-of-others", directory, this::ask);
+        AskingOthers.task("qemus-of-others", directory, this::ask).start();
     }
 
     @Override

@@ -1,6 +1,7 @@
 package dev.belay.cluster;
 
 import dev.belay.model.ServerName;
+import dev.belay.os.PeriodicTask;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
@@ -36,9 +37,9 @@ public final class TimeOfOthers {
         this.disarm = disarm;
     }
 
-    /** Asks the other nodes again and again, until the process ends. */
-    public void start() {
-        AskingOthers.start("time-of-others", directory, this::ask);
+    /** Returns the task that polls the other nodes. */
+    public PeriodicTask task() {
+        return AskingOthers.task("time-of-others", directory, this::ask);
     }
 
     /**

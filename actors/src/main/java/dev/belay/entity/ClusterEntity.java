@@ -33,15 +33,7 @@ public final class ClusterEntity
     /** There is one cluster. */
     public static final String ID = "cluster";
 
-    public sealed interface Message
-            permits Request,
-                    Signed,
-                    Offer,
-                    Told,
-                    EncryptionEntity.Say,
-                    ImageEntity.ImageWish,
-                    DrillPlanEntity.Say,
-                    BackupPlanEntity.BackupWord {}
+    public sealed interface Message permits Request, Signed, Offer, Told, SingletonEntity.Request {}
 
     /** An operator's request; the sender waits for the outcome. */
     public record Request(ClusterInput.Request input, ActorRef<Reply<ClusterState>> replyTo)
@@ -127,11 +119,7 @@ public final class ClusterEntity
                 yield Effect().none();
             }
             case Told(var input) -> run(state, input);
-            case EncryptionEntity.Say _,
-                    ImageEntity.ImageWish _,
-                    DrillPlanEntity.Say _,
-                    BackupPlanEntity.BackupWord _ ->
-                    Effect().unhandled(); // These entities have names of their own.
+            case SingletonEntity.Request<?, ?> _ -> Effect().unhandled();
         };
     }
 

@@ -8,4 +8,9 @@ public sealed interface Reply<S> {
     record Done<S>(S state) implements Reply<S> {}
 
     record Refused<S>(Decision.Reason reason, String message) implements Reply<S> {}
+
+    /** Refuses a request that the current state does not allow. */
+    static <S> Reply<S> conflict(String message) {
+        return new Refused<>(Decision.Reason.CONFLICT, message);
+    }
 }

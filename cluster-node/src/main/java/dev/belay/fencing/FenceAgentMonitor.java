@@ -3,11 +3,13 @@ package dev.belay.fencing;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.config.FenceAgentSettings;
 import dev.belay.model.ServerName;
+import dev.belay.os.PeriodicTask;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -34,7 +36,7 @@ public final class FenceAgentMonitor implements AutoCloseable {
     private final FenceAgentProgram orders;
     private final Predicate<ServerName> answers;
     private final FenceAgentReport report;
-    private final Thread thread;
+    private final PeriodicTask task;
 
     /** Why an agent is of no use, by its server; an empty text: it works. */
     private final Map<String, String> troubles = new ConcurrentHashMap<>();
@@ -59,31 +61,27 @@ public final class FenceAgentMonitor implements AutoCloseable {
         this.answers = answers;
         this.report = report;
         int turn = nodes.nodes().indexOf(nodes.selfNode());
-        this.thread =
-                Thread.ofVirtual()
-                        .name("fence-agents")
-                        .unstarted(() -> watch(turn, nodes.nodes().size()));
+        this.task =
+                new PeriodicTask(
+                        "fence-agents",
+                        "check the fence agents",
+                        AFTER_START.plus(TURN.multipliedBy(turn)),
+                        untilTurn(turn, nodes.nodes().size()),
+                        this::lookAtAll);
     }
 
     public void start() {
         report.forget();
         if (!agents.isEmpty()) {
-            thread.start();
+            task.start();
         }
     }
 
-    private void watch(int turn, int nodes) {
-        try {
-            Thread.sleep(AFTER_START.plus(TURN.multipliedBy(turn)));
-            while (true) {
-                lookAtAll();
-                long own = PERIOD.toMillis() * turn / nodes;
-                Thread.sleep(
+    private static Supplier<Duration> untilTurn(int turn, int nodes) {
+        long own = PERIOD.toMillis() * turn / nodes;
+        return () ->
+                Duration.ofMillis(
                         1 + Math.floorMod(own - System.currentTimeMillis(), PERIOD.toMillis()));
-            }
-        } catch (InterruptedException _) {
-            Thread.currentThread().interrupt();
-        }
     }
 
     /** A node never switches off its own server, and often cannot reach the device for that. */
@@ -138,6 +136,6 @@ public final class FenceAgentMonitor implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.interrupt();
+        task.close();
     }
 }

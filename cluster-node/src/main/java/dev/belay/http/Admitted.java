@@ -36,4 +36,9 @@ public final class Admitted {
                         .<T>mapConcat(_ -> java.util.List.of());
         return Flow.<T>create().merge(end, true);
     }
+
+    /** Whether the sender would be let in now. */
+    public static boolean isIn(HttpRequest request) {
+        return request.getAttribute(KEY).filter(BooleanSupplier::getAsBoolean).isPresent();
+    }
 }

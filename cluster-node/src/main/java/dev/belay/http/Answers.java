@@ -1,5 +1,6 @@
 package dev.belay.http;
 
+import dev.belay.server.GuestStreams;
 import java.util.List;
 import org.apache.pekko.http.javadsl.model.ContentType;
 import org.apache.pekko.http.javadsl.model.ContentTypes;
@@ -19,6 +20,9 @@ public final class Answers {
 
     private static final ContentType YAML =
             MediaTypes.applicationWithFixedCharset("yaml", HttpCharsets.UTF_8).toContentType();
+
+    private static final ContentType LINES =
+            MediaTypes.applicationWithFixedCharset("x-ndjson", HttpCharsets.UTF_8).toContentType();
 
     private Answers() {}
 
@@ -49,5 +53,11 @@ public final class Answers {
         return HttpResponse.create()
                 .withStatus(status)
                 .withEntity(HttpEntities.create(type, ByteString.fromString(text)));
+    }
+
+    /** Streams the progress of long work, one JSON object per line. */
+    public static HttpResponse progress(GuestStreams lines) {
+        return HttpResponse.create()
+                .withEntity(HttpEntities.createChunked(LINES, lines.listening()));
     }
 }

@@ -1,6 +1,6 @@
 package dev.belay.http;
 
-import dev.belay.admin.Admin;
+import dev.belay.admin.ClusterReader;
 import dev.belay.decision.access.Accounts.Bearer;
 import dev.belay.decision.access.Allowance;
 import dev.belay.decision.access.Asked;
@@ -100,8 +100,8 @@ public record Caller(
     }
 
     /** Specifications of the VMs for which their role holds. */
-    public List<VmSpec> theirs(Admin admin) {
-        return admin.vms().stream()
+    public List<VmSpec> theirs(ClusterReader reader) {
+        return reader.vms().stream()
                 .map(vm -> vm.vm().spec())
                 .filter(spec -> mayAskFor(spec.name()))
                 .toList();

@@ -1,6 +1,6 @@
 package dev.belay.http;
 
-import dev.belay.admin.Admin.Outcome;
+import dev.belay.entity.Reply;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
@@ -25,15 +25,15 @@ public record Carrier(Duration patience) {
 
     public <S> CompletionStage<S> carry(
             Wish wish,
-            CompletionStage<Outcome<S>> asked,
-            Function<Outcome.Refused<S>, Problem> refused) {
+            CompletionStage<Reply<S>> asked,
+            Function<Reply.Refused<S>, Problem> refused) {
         return told(wish, within(asked), refused);
     }
 
     private <S> CompletionStage<S> told(
             Wish wish,
-            CompletionStage<Outcome<S>> answer,
-            Function<Outcome.Refused<S>, Problem> refused) {
+            CompletionStage<Reply<S>> answer,
+            Function<Reply.Refused<S>, Problem> refused) {
         return answer.exceptionallyCompose(
                         thrown -> {
                             log.warn("{} -> outcome unknown", wish.what(), thrown);
@@ -42,11 +42,11 @@ public record Carrier(Duration patience) {
                         })
                 .thenApply(outcome ->
                         switch (outcome) {
-                            case Outcome.Done<S>(var state) -> {
+                            case Reply.Done<S>(var state) -> {
                                 log.info("{} -> done", wish.what());
                                 yield state;
                             }
-                            case Outcome.Refused<S> no -> {
+                            case Reply.Refused<S> no -> {
                                 log.info("{} -> {}", wish.what(), no);
                                 throw new ProblemException(refused.apply(no));
                             }
@@ -62,9 +62,9 @@ public record Carrier(Duration patience) {
      */
     public <S> CompletionStage<S> carry(
             Wish wish,
-            CompletionStage<Outcome<S>> asked,
+            CompletionStage<Reply<S>> asked,
             Supplier<CompletionStage<Optional<S>>> look,
-            Function<Outcome.Refused<S>, Problem> refused) {
+            Function<Reply.Refused<S>, Problem> refused) {
         var answer = asked.toCompletableFuture().copy();
         long third = patience.toMillis() / 3;
         CompletableFuture.delayedExecutor(third, TimeUnit.MILLISECONDS)
@@ -74,18 +74,18 @@ public record Carrier(Duration patience) {
                         answer.orTimeout(2 * third, TimeUnit.MILLISECONDS);
                         look.get()
                                 .thenAccept(seen ->
-                                        seen.ifPresent(state ->
-                                                answer.complete(new Outcome.Done<>(state))));
+                                        seen.ifPresent(
+                                                state -> answer.complete(new Reply.Done<>(state))));
                     }
                 });
         return told(wish, answer, refused);
     }
 
     /** What was asked for, or the problem that says why not. */
-    public static <S> S done(Outcome<S> outcome, Function<Outcome.Refused<S>, Problem> refused) {
+    public static <S> S done(Reply<S> outcome, Function<Reply.Refused<S>, Problem> refused) {
         return switch (outcome) {
-            case Outcome.Done<S>(var state) -> state;
-            case Outcome.Refused<S> no -> throw new ProblemException(refused.apply(no));
+            case Reply.Done<S>(var state) -> state;
+            case Reply.Refused<S> no -> throw new ProblemException(refused.apply(no));
         };
     }
 

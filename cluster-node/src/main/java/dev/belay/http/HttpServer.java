@@ -1,6 +1,5 @@
 package dev.belay.http;
 
-import dev.belay.admin.Admin;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.file.Path;
@@ -17,6 +16,7 @@ import org.apache.pekko.http.javadsl.IncomingConnection;
 import org.apache.pekko.http.javadsl.ServerBinding;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
+import org.apache.pekko.http.javadsl.server.Route;
 import org.apache.pekko.http.javadsl.settings.ServerSettings;
 import org.apache.pekko.japi.function.Function;
 import org.apache.pekko.stream.Materializer;
@@ -40,13 +40,13 @@ public final class HttpServer {
     }
 
     public static CompletionStage<HttpServer> start(
-            ActorSystem<?> system, Endpoint endpoint, Admin admin, Limits limits) {
+            ActorSystem<?> system, Endpoint endpoint, Route api) {
         var server =
                 Http.get(system)
                         .newServerAt(endpoint.address(), endpoint.port())
                         .withSettings(settings(system));
         var materializer = SystemMaterializer.get(system).materializer();
-        var answers = HttpApi.create(admin, limits, endpoint).function(system);
+        var answers = api.function(system);
         return endpoint.tls()
                 .map(tls ->
                         server.enableHttps(

@@ -10,10 +10,15 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /openapi.yaml}: this API, as programs read it. A test holds it against the code. */
-final class OpenApiResource {
+final class OpenApiResource implements Resource {
     private final String text = text();
 
-    CompletionStage<HttpResponse> show(HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("openApi", this::show);
+    }
+
+    private CompletionStage<HttpResponse> show(HttpRequest request) {
         Query.of(request);
         return CompletableFuture.completedFuture(Answers.yaml(text));
     }

@@ -21,6 +21,10 @@ public final class Amounts {
     /** A longer text is no number that anybody means. */
     private static final int LONGEST = 40;
 
+    public static final String TIME_OF_DAY = "([01]?[0-9]|2[0-3]):[0-5][0-9]";
+
+    public static final int MOST_ZONE = 60;
+
     private Amounts() {}
 
     static Optional<BigDecimal> whole(String text) {

@@ -2,7 +2,6 @@ package dev.belay.node;
 
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.VmName;
-import dev.belay.os.PeriodicTask;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Comparator;
@@ -16,7 +15,7 @@ import java.util.function.Supplier;
  * waited for: its entity ends with its node, and begins anew when it hears something. Whoever leads
  * the journal looks. A VM that is stopped costs nothing.
  */
-final class DeciderWatch implements AutoCloseable {
+final class DeciderWatch {
     /** So that one of which there is news does not have to wait until all others have begun. */
     private static final int AT_ONCE = 50;
 
@@ -31,7 +30,6 @@ final class DeciderWatch implements AutoCloseable {
     private final Supplier<Collection<Present>> active;
     private final Predicate<VmName> decidedHere;
     private final Consumer<VmName> wake;
-    private final PeriodicTask looks;
 
     /**
      * @param active VMs that need somebody who decides
@@ -47,19 +45,9 @@ final class DeciderWatch implements AutoCloseable {
         this.active = active;
         this.decidedHere = decidedHere;
         this.wake = wake;
-        this.looks = new PeriodicTask("decider-watch", "start VM coordinators", this::look);
     }
 
-    void start() {
-        looks.start();
-    }
-
-    @Override
-    public void close() {
-        looks.close();
-    }
-
-    private void look() throws InterruptedException {
+    void look() throws InterruptedException {
         if (!leads.getAsBoolean()) {
             return;
         }

@@ -6,7 +6,6 @@ import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.fit.Leadership;
 import dev.belay.model.ServerName;
-import dev.belay.os.PeriodicTask;
 import dev.belay.persistence.raft.RaftJournal;
 import java.util.Set;
 import org.slf4j.Logger;
@@ -16,13 +15,12 @@ import org.slf4j.LoggerFactory;
  * While this node leads the journal, looks every second whether another one should, and hands over
  * to it. What it goes by is this node's view, and nothing but the time of a failover depends on it.
  */
-final class LeaderPlacing implements AutoCloseable {
+final class LeaderPlacing {
     private static final Logger LOG = LoggerFactory.getLogger(LeaderPlacing.class);
 
     private final NodeDirectory directory;
     private final ClusterModel model;
     private final RaftJournal journal;
-    private final PeriodicTask looks;
 
     private Leadership leadership = Leadership.NEW; // Of the looks' thread only.
 
@@ -30,21 +28,9 @@ final class LeaderPlacing implements AutoCloseable {
         this.directory = directory;
         this.model = model;
         this.journal = journal;
-        this.looks = new PeriodicTask("leader-placing", "check Raft leader placement", this::look);
     }
 
-    void start() {
-        if (directory.selfNode().voter()) {
-            looks.start();
-        }
-    }
-
-    @Override
-    public void close() {
-        looks.close();
-    }
-
-    private void look() {
+    void look() {
         if (!journal.isLeader()) {
             leadership = leadership.notLeading();
             return;

@@ -1,5 +1,6 @@
 package dev.belay.node;
 
+import dev.belay.admin.AdminActor;
 import dev.belay.cluster.ArbiterAllocation;
 import dev.belay.cluster.ArbiterAllocation.Subject;
 import dev.belay.cluster.ClusterModel;
@@ -7,20 +8,18 @@ import dev.belay.cluster.DisarmCountdown;
 import dev.belay.cluster.LeaseKeeper;
 import dev.belay.cluster.Membership;
 import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.NodeVersions;
+import dev.belay.cluster.Singletons;
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
-import dev.belay.entity.AccessEntity;
-import dev.belay.entity.BackupPlanEntity;
 import dev.belay.entity.ClusterEntity;
-import dev.belay.entity.DrillPlanEntity;
-import dev.belay.entity.EncryptionEntity;
-import dev.belay.entity.ImageEntity;
-import dev.belay.entity.RosterEntity;
+import dev.belay.entity.SingletonEntity;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.persistence.kryo.KryoSerializer;
 import dev.belay.persistence.raft.JournalExtension;
 import dev.belay.qemu.network.KernelIsolation;
 import dev.belay.replica.FloorFiles;
@@ -41,6 +40,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.DispatcherSelector;
@@ -71,10 +72,13 @@ final class NodeGuardian {
 
     private static final Duration LOOK_AT_UPLINKS = Duration.ofSeconds(1);
 
+    /** How the rest of the node reaches the actors. */
+    record Actors(Wiring wiring, ActorRef<AdminActor.Command> admin, NodeVersions versions) {}
+
     private NodeGuardian() {}
 
     /**
-     * @param wired completed with the wiring as soon as the actors are there
+     * @param wired completed as soon as the actors are there
      */
     static Behavior<Message> create(
             NodeSettings settings,
@@ -82,7 +86,7 @@ final class NodeGuardian {
             FenceAgent fenceAgent,
             DisarmCountdown disarm,
             Optional<ServerParts> server,
-            CompletableFuture<Wiring> wired) {
+            CompletableFuture<Actors> wired) {
         return Behaviors.setup(context -> {
             var membership =
                     context.spawn(
@@ -113,7 +117,20 @@ final class NodeGuardian {
                                 new KernelIsolation(() -> addressesOfOthers(settings.directory()))),
                         DrillActor.ACTOR_NAME);
             });
-            wired.complete(wiring);
+            var system = context.getSystem();
+            var versions =
+                    new NodeVersions(
+                            system,
+                            settings.directory(),
+                            JournalExtension.get(system).journal()::version);
+            var admin =
+                    context.spawn(
+                            AdminActor.create(
+                                    versions,
+                                    input -> KryoSerializer.codec(system).needed(input),
+                                    wiring::tellServer),
+                            "admin");
+            wired.complete(new Actors(wiring, admin, versions));
             return Behaviors.empty();
         });
     }
@@ -161,54 +178,56 @@ final class NodeGuardian {
                                 new ArbiterAllocation(
                                         directory, id -> subjectServer(model, new ServerName(id))))
                         .withRole("voter"));
-        sharding.init(
-                Entity.of(
-                                ClusterEntity.KEY,
-                                entity ->
-                                        switch (entity.getEntityId()) {
-                                            case EncryptionEntity.ID ->
-                                                    EncryptionEntity.create(entity.getEntityId());
-                                            case ImageEntity.ID ->
-                                                    ImageEntity.create(entity.getEntityId());
-                                            case DrillPlanEntity.ID ->
-                                                    DrillPlanEntity.create(entity.getEntityId());
-                                            case BackupPlanEntity.ID ->
-                                                    BackupPlanEntity.create(entity.getEntityId());
-                                            case String id ->
-                                                    ClusterEntity.create(id, disarm::left);
-                                        })
-                        .withMessageExtractor(new OneShardEach<>())
-                        .withAllocationStrategy(
-                                new ArbiterAllocation(directory, _ -> new Subject(List.of(), true)))
-                        .withRole("voter"));
+        shard(
+                context.getSystem(),
+                directory,
+                Singletons.SHARED_REGION,
+                id ->
+                        id.equals(ClusterEntity.ID)
+                                ? ClusterEntity.create(id, disarm::left)
+                                : singleton(id));
         if (isListed) {
-            sharding.init(
-                    Entity.of(RosterEntity.KEY, entity -> RosterEntity.create(entity.getEntityId()))
-                            .withMessageExtractor(new OneShardEach<>())
-                            .withAllocationStrategy(
-                                    new ArbiterAllocation(
-                                            directory, _ -> new Subject(List.of(), true)))
-                            .withRole("voter"));
+            shard(
+                    context.getSystem(),
+                    directory,
+                    Singletons.MEMBERS.region(),
+                    NodeGuardian::singleton);
         }
     }
 
     /**
-     * Lets this node decide about accounts, too. Nodes of earlier releases cannot, so it begins
-     * when there are none.
+     * Hosts the accounts, too. Nodes of cluster version 1 cannot, so this waits until there are
+     * none.
      */
     static void shardAccounts(ActorSystem<?> system, NodeDirectory directory) {
+        shard(system, directory, Singletons.ACCOUNTS.region(), NodeGuardian::singleton);
+    }
+
+    private static void shard(
+            ActorSystem<?> system,
+            NodeDirectory directory,
+            String region,
+            Function<String, Behavior<ClusterEntity.Message>> entities) {
         var _ =
                 ClusterSharding.get(system)
                         .init(
                                 Entity.of(
-                                                AccessEntity.KEY,
-                                                entity -> AccessEntity.create(entity.getEntityId()))
+                                                SingletonEntity.key(region),
+                                                entity -> entities.apply(entity.getEntityId()))
                                         .withMessageExtractor(new OneShardEach<>())
                                         .withAllocationStrategy(
                                                 new ArbiterAllocation(
                                                         directory,
                                                         _ -> new Subject(List.of(), true)))
                                         .withRole("voter"));
+    }
+
+    private static Behavior<ClusterEntity.Message> singleton(String id) {
+        return SingletonEntity.create(
+                Singletons.ALL.stream()
+                        .filter(one -> one.id().equals(id))
+                        .findFirst()
+                        .orElseThrow());
     }
 
     private static Subject subjectServer(ClusterModel model, ServerName name) {

@@ -11,39 +11,22 @@ import dev.belay.cluster.Lifeline;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.cluster.OpenEndpoints;
-import dev.belay.cluster.QemuBuilds;
 import dev.belay.cluster.QuickSplitBrainResolver;
 import dev.belay.cluster.ReturningServers;
 import dev.belay.cluster.TimeOfOthers;
 import dev.belay.cluster.VmsHere;
 import dev.belay.config.CannotStart;
-import dev.belay.config.HostAddress;
 import dev.belay.config.Manual;
 import dev.belay.config.NodeSettings;
 import dev.belay.decision.server.ServerState;
-import dev.belay.feature.access.AccountCache;
-import dev.belay.feature.access.RemoteEndpoint;
-import dev.belay.feature.alert.AlertFeature;
-import dev.belay.feature.backup.DailyBackups;
-import dev.belay.feature.drill.DrillRunner;
-import dev.belay.feature.drill.MonthlyDrills;
-import dev.belay.feature.encryption.EncryptionSync;
-import dev.belay.feature.image.ImageSync;
-import dev.belay.feature.membership.JoinPort;
-import dev.belay.feature.membership.MembershipSync;
-import dev.belay.feature.membership.VoterReconciler;
-import dev.belay.feature.upgrade.OldVersionCleanup;
-import dev.belay.feature.upgrade.VersionUpgrader;
+import dev.belay.feature.NodeContext;
+import dev.belay.feature.Notices;
 import dev.belay.fencing.FenceAgentCheck;
 import dev.belay.fencing.FenceAgentLock;
 import dev.belay.fencing.FenceAgentMetadata;
 import dev.belay.fencing.FenceAgentMonitor;
 import dev.belay.fencing.FenceAgentProgram;
 import dev.belay.fencing.FenceAgentReport;
-import dev.belay.http.Endpoint;
-import dev.belay.http.HttpServer;
-import dev.belay.http.Limits;
-import dev.belay.installed.InstalledVersions;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.VmName;
@@ -62,18 +45,15 @@ import dev.belay.replica.FloorFiles;
 import dev.belay.replica.ServerLook;
 import dev.belay.server.IncarnationFile;
 import dev.belay.server.ServerNode;
-import dev.belay.tls.Fingerprint;
-import dev.belay.tls.SelfSignedCertificate;
 import dev.belay.tunnel.Tunnel;
 import java.io.IOException;
-import java.time.Clock;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.apache.pekko.Done;
@@ -327,18 +307,24 @@ public final class RunningNode {
             DisarmCountdown disarm,
             Lifeline lifeline,
             Tunnel tunnel) {
-        var wired = new CompletableFuture<Wiring>();
+        var wired = new CompletableFuture<NodeGuardian.Actors>();
+        var tasks = new CopyOnWriteArrayList<PeriodicTask>();
+        Consumer<PeriodicTask> run =
+                task -> {
+                    tasks.add(task);
+                    task.start();
+                };
         var feed = new LateFeed();
         var patient = new PatientFeed(feed, FORMING);
         var model = new ClusterModel(patient, disarm);
         var time = new TimeOfOthers(settings.directory(), settings.lifelines().node(), disarm);
-        time.start();
+        run.accept(time.task());
         var endpoints =
                 new OpenEndpoints(
                         settings.directory(),
                         settings.lifelines().node(),
                         settings.endpoint().isOpenToAll());
-        endpoints.start();
+        run.accept(endpoints.task());
         var agents = settings.fenceAgents().agents();
         var metadata = new FenceAgentMetadata();
         var turns = new FenceAgentLock();
@@ -377,68 +363,22 @@ public final class RunningNode {
         joiner.start();
         var arrival = new Arrival(joiner::isMember, journal::newest, model::hasRead);
         arrival.start();
-        var leading = new LeaderPlacing(settings.directory(), model, journal);
-        leading.start();
-        var versions =
-                new VersionUpgrader(
-                        system,
-                        settings.directory(),
-                        journal,
-                        settings.duration("cluster.version-after"),
-                        () -> !model.vms().isEmpty(),
-                        settings.lifelines().node(),
-                        version -> remember(settings, version));
-        versions.start();
-        InstalledVersions.here()
-                .ifPresent(installed ->
-                        OldVersionCleanup.keepDeleting(
-                                installed,
-                                journal::version,
-                                server.map(parts -> parts.hypervisor().look().qemuBuilds())
-                                        .orElse(QemuBuilds.NONE)));
-        var wiring = wired.join();
-        var keepers =
-                keepers(
-                        settings,
-                        system,
-                        model,
-                        journal,
-                        startAnew,
-                        () -> leave(settings, model, wiring, tunnel));
-        var accounts =
-                new AccountCache(
-                        model,
-                        journal::version,
-                        () -> NodeGuardian.shardAccounts(system, settings.directory()),
-                        settings.dataDir(),
-                        used -> {
-                            boolean open = settings.endpoint().isOpenToAll() && !used;
-                            lifeline.endpointIs(open);
-                            endpoints.ownIs(open);
-                        });
-        var accountsWatch = accounts.looks();
-        accountsWatch.start();
-        var encryption =
-                new EncryptionSync(system, settings.directory(), model, journal, tunnel).looks();
-        encryption.start();
-        var images =
-                server.map(parts ->
-                        new ImageSync(
-                                        system,
-                                        settings.directory(),
-                                        model,
-                                        wiring,
-                                        parts.hypervisor().look().images(),
-                                        arrival::knowsAll)
-                                .looks());
-        images.ifPresent(PeriodicTask::start);
+        var actors = wired.join();
+        var wiring = actors.wiring();
+        if (settings.self().voter()) {
+            run.accept(
+                    new PeriodicTask(
+                            "leader-placing",
+                            "check Raft leader placement",
+                            new LeaderPlacing(settings.directory(), model, journal)::look));
+        }
         var deciders =
                 new DeciderWatch(
                         journal::isLeader,
                         () -> model.active().values(),
                         vm -> wiring.decided().contains(vm),
                         wiring::wake);
-        deciders.start();
+        run.accept(new PeriodicTask("decider-watch", "start VM coordinators", deciders::look));
         var vote =
                 new LastVote(
                         settings.directory(),
@@ -458,13 +398,7 @@ public final class RunningNode {
                 () -> Goodbye.prepare(system, vote));
         system.getWhenTerminated()
                 .whenComplete((_, _) -> {
-                    leading.close();
-                    versions.close();
-                    deciders.close();
-                    keepers.forEach(PeriodicTask::close);
-                    accountsWatch.close();
-                    encryption.close();
-                    images.ifPresent(PeriodicTask::close);
+                    List.copyOf(tasks).reversed().forEach(PeriodicTask::close);
                     agentWatch.close();
                     patient.close();
                     arrival.close();
@@ -472,90 +406,55 @@ public final class RunningNode {
                     server.ifPresent(parts -> parts.lease().close());
                     journal.close();
                 });
-        var admin =
-                new ClusterAdmin(
-                        system,
-                        settings.directory(),
+        var lease = server.map(ServerParts::lease);
+        var notices = new Notices();
+        var status =
+                new NodeStatus(
+                        settings,
                         model,
-                        feed,
-                        wiring,
-                        arrival,
                         journal,
-                        settings.leaseTerms(),
-                        server.map(ServerParts::lease),
-                        server.map(parts -> parts.hypervisor().look()),
+                        arrival,
+                        lease,
+                        actors.versions(),
                         time,
                         endpoints,
                         agentWatch,
-                        versions,
-                        accounts,
-                        settings.roster().isPresent());
-        var named = RemoteEndpoint.named(settings);
-        var alerts = AlertFeature.of(settings, admin, journal::isLeader, lifeline, named);
-        system.getWhenTerminated().whenComplete((_, _) -> alerts.close());
-        var drills =
-                new DrillRunner(
+                        notices);
+        var admin = new AdminClient(system, actors.admin(), status, VmRegister.of(model, journal));
+        var node =
+                new NodeContext(
+                        settings,
+                        system,
+                        status,
                         admin,
-                        settings.directory(),
-                        wiring.drills(),
-                        agents::containsKey,
-                        versions::refusal,
-                        Clock.systemUTC());
-        admin.drillsAre(drills);
-        var monthly = new MonthlyDrills(admin, settings.self().name(), drills, Clock.systemUTC());
-        monthly.start();
-        system.getWhenTerminated()
-                .whenComplete((_, _) -> {
-                    monthly.close();
-                    drills.close();
-                });
-        var backups = new DailyBackups(admin, journal::isLeader, system, Clock.systemUTC());
-        backups.start();
-        system.getWhenTerminated().whenComplete((_, _) -> backups.close());
-
-        var endpoint =
-                settings.roster()
-                        .flatMap(_ -> letOthersJoin(settings, system, admin))
-                        .map(named::withJoinPort)
-                        .orElse(named);
-        serve(endpoint, system, admin);
-        endpoint.outside()
-                .map(outside -> RemoteEndpoint.keep(system, outside, admin))
-                .ifPresent(watch -> {
-                    watch.start();
-                    system.getWhenTerminated().whenComplete((_, _) -> watch.close());
-                });
+                        admin,
+                        model,
+                        journal,
+                        actors.versions(),
+                        arrival::knowsAll,
+                        lifeline,
+                        server.map(parts -> parts.hypervisor().look()),
+                        notices);
+        Consumer<Boolean> hasAccounts =
+                used -> {
+                    boolean open = settings.endpoint().isOpenToAll() && !used;
+                    lifeline.endpointIs(open);
+                    endpoints.ownIs(open);
+                };
+        new Features(
+                        node,
+                        new Features.Parts(
+                                feed,
+                                lease,
+                                tunnel,
+                                wiring.drills(),
+                                hasAccounts,
+                                version -> remember(settings, version),
+                                startAnew,
+                                () -> leave(settings, model, wiring, tunnel)))
+                .start(run);
         agentWatch.start();
-        alerts.start();
         return new RunningNode(system, wiring);
-    }
-
-    /** Those who follow the journal's list of nodes, if it has one. */
-    private static List<PeriodicTask> keepers(
-            NodeSettings settings,
-            ActorSystem<?> system,
-            ClusterModel model,
-            RaftJournal journal,
-            Runnable startAnew,
-            Runnable leave) {
-        if (settings.roster().isEmpty()) {
-            return List.of();
-        }
-        var keepers =
-                List.of(
-                        new MembershipSync(
-                                        system,
-                                        settings,
-                                        settings.roster().get(),
-                                        model,
-                                        journal,
-                                        startAnew,
-                                        leave)
-                                .looks(),
-                        new VoterReconciler(model, journal, settings.number("journal.port"))
-                                .looks());
-        keepers.forEach(PeriodicTask::start);
-        return keepers;
     }
 
     /** This node was removed, and runs nothing any more: that is its last word. */
@@ -576,36 +475,6 @@ public final class RunningNode {
             Thread.currentThread().interrupt();
         }
         LastWords.halt(VOTER_FORGOT);
-    }
-
-    /** Opens the port for that, and tells the fingerprint of its certificate. */
-    private static Optional<Fingerprint> letOthersJoin(
-            NodeSettings settings, ActorSystem<?> system, ClusterAdmin admin) {
-        var address = HostAddress.alone(settings.self().address());
-        int port = settings.number("cluster.join-port");
-        SelfSignedCertificate certificate;
-        try {
-            certificate =
-                    SelfSignedCertificate.in(
-                            settings.dataDir(),
-                            settings.self().name().value(),
-                            address,
-                            Instant.now());
-        } catch (IOException e) {
-            LOG.error("cannot accept join requests: {}", e.toString());
-            return Optional.empty();
-        }
-        JoinPort.open(system, address, port, admin, certificate)
-                .whenComplete((_, failure) -> {
-                    if (failure != null) {
-                        LOG.error(
-                                "cannot accept join requests on {} port {} (belay.cluster.join-port): {}",
-                                address,
-                                port,
-                                failure.toString());
-                    }
-                });
-        return Optional.of(certificate.fingerprint());
     }
 
     /**
@@ -640,33 +509,6 @@ public final class RunningNode {
             parts.lease().awaitGrant(WHOLE_LEASE);
         });
         LastWords.halt(STARTS_ANEW);
-    }
-
-    private static void serve(Endpoint endpoint, ActorSystem<?> system, ClusterAdmin admin) {
-        var url =
-                "%s://%s:%d/api/v1"
-                        .formatted(endpoint.scheme(), endpoint.address(), endpoint.port());
-        try {
-            HttpServer.start(system, endpoint, admin, Limits.DEFAULT).toCompletableFuture().get();
-            LOG.info("API listening on {}", url);
-            if (endpoint.isOpenToAll() && !admin.accounts().areUsed()) {
-                LOG.warn(
-                        "NO AUTHENTICATION: {} requires no authentication, so anyone who can reach it can stop and delete every VM. Set belay.http.token-file (see {}), or block remote access to this port",
-                        url,
-                        Manual.page("configuration.md"));
-            }
-        } catch (ExecutionException e) {
-            system.terminate();
-            throw new CannotStart(
-                    "Cannot start the API on %s:%d: %s"
-                            .formatted(
-                                    endpoint.address(),
-                                    endpoint.port(),
-                                    String.valueOf(e.getCause())),
-                    e);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
     }
 
     /** VMs about which this node decides now. */

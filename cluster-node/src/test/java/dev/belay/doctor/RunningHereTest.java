@@ -3,7 +3,7 @@ package dev.belay.doctor;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.belay.admin.Admin.Readiness;
+import dev.belay.admin.Readiness;
 import dev.belay.doctor.Finding.Verdict;
 import dev.belay.http.TestNode;
 import dev.belay.model.ServerName;

@@ -1,11 +1,16 @@
 package dev.belay.http;
 
-import dev.belay.admin.Admin;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
+import dev.belay.admin.NodeInfo;
+import dev.belay.admin.Readiness;
+import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.Build;
 import dev.belay.cluster.ClusterVersion;
 import dev.belay.cluster.DurationTally;
 import dev.belay.cluster.JournalFeed;
 import dev.belay.cluster.NodeReport;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.Component;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
@@ -14,17 +19,13 @@ import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.Proof;
 import dev.belay.decision.Qemu;
+import dev.belay.decision.Singleton;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.AccessInput;
-import dev.belay.decision.access.AccessLife;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Asked;
 import dev.belay.decision.backup.BackupOrder;
-import dev.belay.decision.backup.BackupPlanEvent;
-import dev.belay.decision.backup.BackupPlanInput;
-import dev.belay.decision.backup.BackupPlanLife;
 import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterLife;
@@ -33,18 +34,8 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.cluster.Outlook;
 import dev.belay.decision.drill.Drill;
-import dev.belay.decision.drill.plan.DrillPlan;
-import dev.belay.decision.drill.plan.DrillPlanEvent;
 import dev.belay.decision.drill.plan.DrillPlanInput;
-import dev.belay.decision.drill.plan.DrillPlanLife;
-import dev.belay.decision.encryption.Encryption;
-import dev.belay.decision.encryption.EncryptionEvent;
-import dev.belay.decision.encryption.EncryptionInput;
-import dev.belay.decision.encryption.EncryptionLife;
-import dev.belay.decision.image.ImageEvent;
 import dev.belay.decision.image.ImageInput;
-import dev.belay.decision.image.ImageLife;
-import dev.belay.decision.image.Images;
 import dev.belay.decision.membership.MemberList;
 import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.decision.membership.MembershipInput;
@@ -62,26 +53,46 @@ import dev.belay.decision.vm.life.VmLife;
 import dev.belay.decision.vm.state.VmHistory;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.entity.Reply;
+import dev.belay.feature.access.AccessControl;
+import dev.belay.feature.access.AccessFeature;
+import dev.belay.feature.access.AccountStore;
+import dev.belay.feature.alert.AlertFeature;
 import dev.belay.feature.alert.Delivery;
+import dev.belay.feature.backup.BackupFeature;
+import dev.belay.feature.drill.DrillFeature;
+import dev.belay.feature.drill.Drills;
+import dev.belay.feature.encryption.EncryptionFeature;
+import dev.belay.feature.image.ImageFeature;
+import dev.belay.feature.membership.MembershipFeature;
+import dev.belay.feature.membership.MembershipResource;
+import dev.belay.feature.server.ServerFeature;
 import dev.belay.feature.status.ClusterObserver;
+import dev.belay.feature.status.MetricsResource;
+import dev.belay.feature.status.StatusFeature;
+import dev.belay.feature.upgrade.Upgrade;
+import dev.belay.feature.upgrade.UpgradeFeature;
 import dev.belay.feature.upgrade.Versions;
+import dev.belay.feature.vm.VmFeature;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ClusterImage;
+import dev.belay.model.Epoch;
 import dev.belay.model.ImageNames;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.Fitness;
 import dev.belay.replica.GuestDoor;
 import dev.belay.replica.LockstepFigures;
 import dev.belay.server.GuestStreams;
+import dev.belay.server.ServerDesk;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -91,7 +102,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+import org.apache.pekko.http.javadsl.server.Route;
 import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
@@ -101,7 +115,8 @@ import org.apache.pekko.util.ByteString;
  * A cluster in a few maps: the real decisions, and servers that do at once what they are told, or
  * nothing.
  */
-public final class FakeAdmin implements Admin {
+public final class FakeAdmin
+        implements ClusterReader, EntityRequests, ServerQueries, AccountStore, Drills, Upgrade {
     public static final ServerName ALPHA = new ServerName("alpha");
     public static final ServerName BETA = new ServerName("beta");
     static final Qemu QEMU =
@@ -164,119 +179,75 @@ public final class FakeAdmin implements Admin {
                     List.of());
     private Qemu ofBeta = QEMU;
     private Instant now = START;
-
-    /** The list of nodes, if the journal has it. */
-    public volatile MemberList roster = MemberList.NEW;
-
-    private volatile Encryption encryption = Encryption.NEW;
+    private final Singletons singletons = new Singletons();
 
     /** Alpha is the first node of a cluster that was founded without a list. */
     public void found() {
         var founder = new MemberList.Member(ALPHA, false, "10.0.0.11", "alpha");
-        roster = MembershipLife.apply(roster, new MembershipEvent.ClusterFounded(START, founder));
+        singletons.apply(new MembershipEvent.ClusterFounded(START, founder));
     }
 
     @Override
-    public synchronized CompletionStage<Outcome<MemberList>> request(
-            MembershipInput request, Optional<Asked> by) {
-        if (!roster.isFounded()) {
+    public synchronized <I, S> CompletionStage<Reply<S>> request(
+            Singleton<I, ?, S> singleton, I input, Optional<Asked> by) {
+        if (input instanceof MembershipInput && !state(Singletons.MEMBERS).isFounded()) {
             return CompletableFuture.completedFuture(
-                    new Outcome.Refused<>(Reason.UNSUPPORTED, MembershipLife.IN_CONFIGURATION));
+                    new Reply.Refused<>(Reason.UNSUPPORTED, MembershipLife.IN_CONFIGURATION));
         }
-        return CompletableFuture.completedFuture(
-                switch (MembershipLife.decide(roster, START, request)) {
-                    case Accepted<MembershipEvent, Void>(var events, _) -> {
-                        events.forEach(event -> roster = MembershipLife.apply(roster, event));
-                        yield new Outcome.Done<>(roster);
-                    }
-                    case Ignored<MembershipEvent, Void> _ -> new Outcome.Done<>(roster);
-                    case Rejected<MembershipEvent, Void>(var reason, var message) ->
-                            new Outcome.Refused<>(reason, message);
-                });
+        if (input instanceof ImageInput) {
+            by.ifPresent(asked::add);
+        }
+        if (input instanceof ImageInput.RemoveImage) {
+            meanwhile.run();
+        }
+        boolean isAccess = input instanceof AccessInput;
+        var at = isAccess ? Instant.now() : input instanceof DrillPlanInput ? drillsAt : START;
+        var decision = singleton.rules().decide(singletons.state(singleton), at, input);
+        if (decision instanceof Rejected<?, ?>(var reason, var message)) {
+            return CompletableFuture.completedFuture(new Reply.Refused<>(reason, message));
+        }
+        if (decision instanceof Accepted<?, ?>(var events, _)) {
+            events.forEach(singletons::apply);
+            if (isAccess) {
+                Stream.concat(by.stream(), events.stream())
+                        .forEach(event -> feed.append(singleton.persistenceId(), event));
+            }
+        }
+        return CompletableFuture.completedFuture(new Reply.Done<>(singletons.state(singleton)));
     }
 
-    public volatile Accounts accounts = Accounts.NEW;
+    @Override
+    @SuppressWarnings("unchecked")
+    public <S> S state(Singleton<?, ?, S> singleton) {
+        var read = backupPlansRead.filter(_ -> singleton.equals(Singletons.BACKUPS));
+        return read.isPresent() ? (S) read.get() : singletons.state(singleton);
+    }
 
     /** Who made the requests to VMs. */
     public final List<Asked> asked = new CopyOnWriteArrayList<>();
 
     @Override
-    public synchronized CompletionStage<Outcome<Accounts>> request(AccessInput request, Asked by) {
-        return CompletableFuture.completedFuture(
-                switch (AccessLife.decide(accounts, Instant.now(), request)) {
-                    case Accepted<AccessEvent, Void>(var events, _) -> {
-                        feed.append("cluster|accounts", by);
-                        for (var event : events) {
-                            accounts = AccessLife.apply(accounts, event);
-                            feed.append("cluster|accounts", event);
-                        }
-                        yield new Outcome.Done<>(accounts);
-                    }
-                    case Ignored<AccessEvent, Void> _ -> new Outcome.Done<>(accounts);
-                    case Rejected<AccessEvent, Void>(var reason, var message) ->
-                            new Outcome.Refused<>(reason, message);
-                });
+    public CompletionStage<Reply<Accounts>> request(AccessInput request, Asked by) {
+        return request(Singletons.ACCOUNTS, request, Optional.of(by));
     }
 
     @Override
     public Accounts accounts() {
-        return accounts;
+        return accountsRead.orElse(state(Singletons.ACCOUNTS));
     }
 
     public volatile boolean knowsAccounts = true;
+
+    /** While this is present, the node knows these accounts instead of the stored ones. */
+    public volatile Optional<Accounts> accountsRead = Optional.empty();
 
     @Override
     public boolean knowsAccounts() {
         return knowsAccounts;
     }
 
-    @Override
-    public synchronized CompletionStage<Outcome<Encryption>> request(
-            EncryptionInput request, Optional<Asked> by) {
-        return CompletableFuture.completedFuture(
-                switch (EncryptionLife.decide(encryption, START, request)) {
-                    case Accepted<EncryptionEvent, Void>(var events, _) -> {
-                        events.forEach(
-                                event -> encryption = EncryptionLife.apply(encryption, event));
-                        yield new Outcome.Done<>(encryption);
-                    }
-                    case Ignored<EncryptionEvent, Void> _ -> new Outcome.Done<>(encryption);
-                    case Rejected<EncryptionEvent, Void>(var reason, var message) ->
-                            new Outcome.Refused<>(reason, message);
-                });
-    }
-
-    private volatile DrillPlan drillPlan = DrillPlan.NEW;
-
     /** When somebody speaks of drills. */
     public volatile Instant drillsAt = START;
-
-    @Override
-    public synchronized CompletionStage<Outcome<DrillPlan>> request(
-            DrillPlanInput request, Optional<Asked> by) {
-        return CompletableFuture.completedFuture(
-                switch (DrillPlanLife.decide(drillPlan, drillsAt, request)) {
-                    case Accepted<DrillPlanEvent, Void>(var events, _) -> {
-                        events.forEach(event -> drillPlan = DrillPlanLife.apply(drillPlan, event));
-                        yield new Outcome.Done<>(drillPlan);
-                    }
-                    case Ignored<DrillPlanEvent, Void> _ -> new Outcome.Done<>(drillPlan);
-                    case Rejected<DrillPlanEvent, Void>(var reason, var why) ->
-                            new Outcome.Refused<>(reason, why);
-                });
-    }
-
-    @Override
-    public DrillPlan drillPlan() {
-        return drillPlan;
-    }
-
-    @Override
-    public Encryption encryption() {
-        return encryption;
-    }
-
-    private volatile Images images = Images.NEW;
 
     /** What others do before the removal of an image is stored. */
     public volatile Runnable meanwhile = () -> {};
@@ -285,42 +256,17 @@ public final class FakeAdmin implements Admin {
     public volatile Map<ServerName, Map<String, String>> copies =
             Map.of(ALPHA, Map.of(), BETA, Map.of());
 
-    @Override
-    public synchronized CompletionStage<Outcome<Images>> request(ImageInput request, Asked by) {
-        asked.add(by);
-        if (request instanceof ImageInput.RemoveImage) {
-            meanwhile.run();
-        }
-        return CompletableFuture.completedFuture(
-                switch (ImageLife.decide(images, START, request)) {
-                    case Accepted<ImageEvent, Void>(var events, _) -> {
-                        events.forEach(event -> images = ImageLife.apply(images, event));
-                        yield new Outcome.Done<>(images);
-                    }
-                    case Ignored<ImageEvent, Void> _ -> new Outcome.Done<>(images);
-                    case Rejected<ImageEvent, Void>(var reason, var message) ->
-                            new Outcome.Refused<>(reason, message);
-                });
-    }
-
-    @Override
-    public Images images() {
-        return images;
-    }
-
     /** Makes one at once, whatever the file is. A name with "iso" is that of a medium. */
-    @Override
-    public CompletionStage<Outcome<GuestStreams>> addImage(String name, String file, Asked by) {
+    private CompletionStage<Reply<GuestStreams>> addImage(String name, String file, Asked by) {
         if (file.endsWith(".txt")) {
             return CompletableFuture.completedFuture(
-                    new Outcome.Refused<>(
-                            Reason.CONFLICT, "The file %s is no image".formatted(file)));
+                    Reply.conflict("The file %s is no image".formatted(file)));
         }
         var image = new ClusterImage(name, "5".repeat(64), name.contains("iso"), 1000, 64);
-        request(new ImageInput.AddImage(image), by);
+        request(Singletons.IMAGES, new ImageInput.AddImage(image), Optional.of(by));
         copies = Map.of(ALPHA, Map.of(image.reference(), ""), BETA, Map.of());
         return CompletableFuture.completedFuture(
-                new Outcome.Done<>(
+                new Reply.Done<>(
                         new GuestStreams(
                                 Source.single(
                                         ByteString.fromString(
@@ -330,17 +276,7 @@ public final class FakeAdmin implements Admin {
     }
 
     @Override
-    public CompletionStage<Map<ServerName, Map<String, String>>> imageCopies() {
-        return CompletableFuture.completedFuture(copies);
-    }
-
-    @Override
-    public Optional<String> staysFor(ServerName node) {
-        return node.equals(ALPHA) ? Optional.of("alpha may run VMs") : Optional.empty();
-    }
-
-    @Override
-    public synchronized CompletionStage<Outcome<VmState>> request(
+    public synchronized CompletionStage<Reply<VmState>> request(
             VmName vm, VmInput.Request request, Asked by) {
         requests.add(request);
         asked.add(by);
@@ -351,8 +287,7 @@ public final class FakeAdmin implements Admin {
             return CompletableFuture.failedFuture(failure.get());
         }
         if (vm.value().equals(refused)) {
-            return CompletableFuture.completedFuture(
-                    new Outcome.Refused<>(Reason.CONFLICT, "It is refused"));
+            return CompletableFuture.completedFuture(Reply.conflict("It is refused"));
         }
         var outcome = tell(vm, request);
         return lost.getAndUpdate(more -> Math.max(0, more - 1)) > 0
@@ -403,12 +338,12 @@ public final class FakeAdmin implements Admin {
     }
 
     /** Lets time pass, decides and stores; what servers are told is carried out when they obey. */
-    public synchronized Outcome<VmState> tell(VmName vm, VmInput input) {
+    public synchronized Reply<VmState> tell(VmName vm, VmInput input) {
         now = now.plusMillis(100);
         var decision = VmLife.decide(state(vm), new Context(now, "gamma", view()), input);
         return switch (decision) {
-            case Ignored<?, ?> _ -> new Outcome.Done<>(state(vm));
-            case Rejected(var reason, var message) -> new Outcome.Refused<>(reason, message);
+            case Ignored<?, ?> _ -> new Reply.Done<>(state(vm));
+            case Rejected(var reason, var message) -> new Reply.Refused<>(reason, message);
             case Accepted(var events, var actions) -> {
                 for (var event : events) {
                     vms.put(vm.value(), VmHistory.apply(state(vm), event));
@@ -417,7 +352,7 @@ public final class FakeAdmin implements Admin {
                 if (serversObey) {
                     actions.forEach(action -> obey(vm, action));
                 }
-                yield new Outcome.Done<>(state(vm));
+                yield new Reply.Done<>(state(vm));
             }
         };
     }
@@ -480,11 +415,10 @@ public final class FakeAdmin implements Admin {
     /** What people typed. */
     public final List<String> typed = new CopyOnWriteArrayList<>();
 
-    @Override
-    public CompletionStage<Outcome<GuestStreams>> open(VmState.Present vm, GuestDoor door) {
+    private CompletionStage<Reply<GuestStreams>> open(GuestDoor door) {
         return CompletableFuture.completedFuture(
-                says.<Outcome<GuestStreams>>map(words ->
-                                new Outcome.Done<>(
+                says.<Reply<GuestStreams>>map(words ->
+                                new Reply.Done<>(
                                         new GuestStreams(
                                                 Source.single(ByteString.fromString(words))
                                                         .concat(
@@ -497,49 +431,21 @@ public final class FakeAdmin implements Admin {
                                                                         typed.add(
                                                                                 bytes
                                                                                         .utf8String()))))))
-                        .orElseGet(() ->
-                                new Outcome.Refused<>(
-                                        Reason.CONFLICT, "It has no " + door.word())));
-    }
-
-    @Override
-    public CompletionStage<Map<ServerName, Fitness>> check(VmSpec spec) {
-        var answers = new HashMap<ServerName, Fitness>();
-        obstacles.forEach((server, why) ->
-                answers.put(
-                        server,
-                        new Fitness(why, warnings, formats.getOrDefault(server, byName(spec)))));
-        return CompletableFuture.completedFuture(answers);
+                        .orElseGet(() -> Reply.conflict("It has no " + door.word())));
     }
 
     /** On alpha; beta does not answer. */
     public final List<DiskFile> files = new CopyOnWriteArrayList<>();
 
-    @Override
-    public CompletionStage<Map<ServerName, List<DiskFile>>> diskFiles() {
-        return CompletableFuture.completedFuture(Map.of(ALPHA, List.copyOf(files)));
-    }
-
-    @Override
-    public CompletionStage<Optional<String>> remove(ServerName server, DiskFile file) {
-        return CompletableFuture.completedFuture(
-                files.remove(file) ? Optional.empty() : Optional.of("it is in use"));
-    }
-
     /** What becomes of a test. */
     public volatile List<Delivery> deliveries = List.of();
-
-    @Override
-    public CompletionStage<List<Delivery>> testAlerts() {
-        return CompletableFuture.completedFuture(deliveries);
-    }
 
     private volatile String alphaState = "up";
     private volatile Optional<Drill> drill = Optional.empty();
 
     /** Alpha is missed at once, and back when somebody has looked twice. */
     @Override
-    public synchronized CompletionStage<Outcome<Drill>> beginDrill(
+    public synchronized CompletionStage<Reply<Drill>> beginDrill(
             ServerName server, boolean mayBeOff) {
         var seen = ClusterObserver.by(this);
         var node =
@@ -550,14 +456,13 @@ public final class FakeAdmin implements Admin {
         var forecast = WhatIf.dies(node, seen, START);
         var refusal = Drill.refusal(node, seen, forecast);
         if (refusal.isPresent()) {
-            return CompletableFuture.completedFuture(
-                    new Outcome.Refused<>(Reason.CONFLICT, refusal.get()));
+            return CompletableFuture.completedFuture(Reply.conflict(refusal.get()));
         }
         var begun = Drill.begin(forecast, seen.vms(), START);
         drill = Optional.of(begun);
         alphaState = "fenced";
         List.copyOf(vms.keySet()).forEach(vm -> loseAlpha(new VmName(vm)));
-        return CompletableFuture.completedFuture(new Outcome.Done<>(begun));
+        return CompletableFuture.completedFuture(new Reply.Done<>(begun));
     }
 
     @Override
@@ -574,37 +479,13 @@ public final class FakeAdmin implements Admin {
     /** Where the last backup went. */
     public volatile Optional<BackupOrder> backup = Optional.empty();
 
-    private volatile BackupPlans backupPlans = BackupPlans.NEW;
-
     /** While this is present the node has read no further, whatever the journal stores. */
     public volatile Optional<BackupPlans> backupPlansRead = Optional.empty();
 
-    @Override
-    public synchronized CompletionStage<Outcome<BackupPlans>> request(
-            BackupPlanInput request, Optional<Asked> by) {
-        return CompletableFuture.completedFuture(
-                switch (BackupPlanLife.decide(backupPlans, START, request)) {
-                    case Accepted<BackupPlanEvent, Void>(var events, _) -> {
-                        events.forEach(
-                                event -> backupPlans = BackupPlanLife.apply(backupPlans, event));
-                        yield new Outcome.Done<>(backupPlans);
-                    }
-                    case Ignored<BackupPlanEvent, Void> _ -> new Outcome.Done<>(backupPlans);
-                    case Rejected<BackupPlanEvent, Void>(var reason, var why) ->
-                            new Outcome.Refused<>(reason, why);
-                });
-    }
-
-    @Override
-    public BackupPlans backupPlans() {
-        return backupPlansRead.orElse(backupPlans);
-    }
-
-    @Override
-    public CompletionStage<Outcome<GuestStreams>> backUp(
+    public CompletionStage<Reply<GuestStreams>> backUp(
             VmState.Present vm, BackupOrder order, BackupOptions options) {
         backup = Optional.of(order);
-        return open(vm, GuestDoor.PICTURE);
+        return open(GuestDoor.PICTURE);
     }
 
     private static Map<String, String> byName(VmSpec spec) {
@@ -638,7 +519,7 @@ public final class FakeAdmin implements Admin {
     }
 
     @Override
-    public synchronized CompletionStage<Outcome<NodeInfo>> request(
+    public synchronized CompletionStage<Reply<NodeInfo>> request(
             ServerName server, ServerInput.Request request, Asked by) {
         if (silent) {
             return new CompletableFuture<>();
@@ -646,71 +527,45 @@ public final class FakeAdmin implements Admin {
         var before = server.equals(ALPHA) ? alpha : ServerHistory.NEW;
         return CompletableFuture.completedFuture(
                 switch (ServerLife.decide(server, before, now, request)) {
-                    case Ignored<?, ?> _ -> new Outcome.Done<>(node(server));
-                    case Rejected(var reason, var message) ->
-                            new Outcome.Refused<>(reason, message);
+                    case Ignored<?, ?> _ -> new Reply.Done<>(node(server));
+                    case Rejected(var reason, var message) -> new Reply.Refused<>(reason, message);
                     case Accepted(var events, _) -> {
                         for (var event : events) {
                             alpha = ServerHistory.apply(alpha, event);
                         }
-                        yield new Outcome.Done<>(node(server));
+                        yield new Reply.Done<>(node(server));
                     }
                 });
     }
 
     @Override
-    public synchronized CompletionStage<Outcome<ClusterState>> request(
+    public synchronized CompletionStage<Reply<ClusterState>> request(
             ClusterInput.Request request, Asked by) {
         if (silent) {
             return new CompletableFuture<>();
         }
         return CompletableFuture.completedFuture(
                 switch (ClusterLife.decide(cluster, now, request)) {
-                    case Ignored<?, ?> _ -> new Outcome.Done<>(cluster);
-                    case Rejected(var reason, var message) ->
-                            new Outcome.Refused<>(reason, message);
+                    case Ignored<?, ?> _ -> new Reply.Done<>(cluster);
+                    case Rejected(var reason, var message) -> new Reply.Refused<>(reason, message);
                     case Accepted(var events, _) -> {
                         for (var event : events) {
                             cluster = ClusterLife.apply(cluster, event);
                             feed.append("cluster|cluster", event);
                         }
-                        yield new Outcome.Done<>(cluster);
+                        yield new Reply.Done<>(cluster);
                     }
                 });
     }
 
     /** The one that answers has its data. */
-    @Override
-    public CompletionStage<Outcome<NodeInfo>> readmit(ServerName name) {
+    private CompletionStage<Reply<NodeInfo>> readmit(ServerName name) {
         var node = node(name);
         return CompletableFuture.completedFuture(
                 node.reachable()
-                        ? new Outcome.Refused<>(
+                        ? new Reply.Refused<>(
                                 dev.belay.decision.Decision.Reason.CONFLICT, name + " lost nothing")
-                        : new Outcome.Done<>(node));
-    }
-
-    @Override
-    public CompletionStage<Optional<LockstepFigures>> lockstep(VmState.Present vm) {
-        return CompletableFuture.completedFuture(
-                vm instanceof VmState.Lockstep pair
-                        ? Optional.of(figures(pair.vm().spec().name()))
-                        : Optional.empty());
-    }
-
-    @Override
-    public CompletionStage<Optional<Duration>> clockLag(VmState.Present vm) {
-        return CompletableFuture.completedFuture(clockLag);
-    }
-
-    @Override
-    public CompletionStage<Outlook> outlook(Collection<VmState.Present> asked) {
-        return CompletableFuture.completedFuture(outlook);
-    }
-
-    @Override
-    public CompletionStage<Optional<Console>> console(VmState.Present vm) {
-        return CompletableFuture.completedFuture(console.map(text -> new Console(ALPHA, text)));
+                        : new Reply.Done<>(node));
     }
 
     private static LockstepFigures figures(VmName vm) {
@@ -728,22 +583,11 @@ public final class FakeAdmin implements Admin {
                 100);
     }
 
-    @Override
-    public List<LockstepFigures> lockstepHere() {
-        return List.of(figures(new VmName("web")));
-    }
-
-    @Override
-    public Optional<DurationTally.Counted> leaseRenewals() {
+    private Optional<DurationTally.Counted> leaseRenewals() {
         var tally = new DurationTally();
         tally.add(Duration.ofMillis(4));
         tally.add(Duration.ofMillis(7));
         return Optional.of(tally.counted());
-    }
-
-    @Override
-    public DurationTally.Counted journalAppends() {
-        return DurationTally.Counted.NOTHING;
     }
 
     @Override
@@ -762,13 +606,12 @@ public final class FakeAdmin implements Admin {
     }
 
     @Override
-    public CompletionStage<Outcome<Versions>> finishUpdate() {
+    public CompletionStage<Reply<Versions>> finish() {
         if (betaIsOld) {
-            return CompletableFuture.completedFuture(
-                    new Outcome.Refused<>(Reason.CONFLICT, "beta has an older one"));
+            return CompletableFuture.completedFuture(Reply.conflict("beta has an older one"));
         }
         version = ClusterVersion.NEWEST;
-        return CompletableFuture.completedFuture(new Outcome.Done<>(versions()));
+        return CompletableFuture.completedFuture(new Reply.Done<>(versions()));
     }
 
     @Override
@@ -879,11 +722,6 @@ public final class FakeAdmin implements Admin {
     }
 
     @Override
-    public JournalFeed feed() {
-        return feed;
-    }
-
-    @Override
     public boolean isCurrent() {
         return !cutOff;
     }
@@ -938,17 +776,107 @@ public final class FakeAdmin implements Admin {
     }
 
     @Override
-    public List<Concern> expiringTokens() {
+    public List<Concern> notices() {
         return List.of();
     }
 
     @Override
-    public Optional<String> clusterId() {
-        return Optional.of("a");
+    public int version() {
+        return version;
     }
 
     @Override
-    public List<ServerName> drillsInProgress() {
-        return List.of();
+    public Optional<String> versionRefusal(int needed) {
+        return Optional.empty();
+    }
+
+    public ApiContext context(Limits limits, Endpoint endpoint) {
+        return new ApiContext(this, this, this, limits, endpoint);
+    }
+
+    public MembershipResource joining() {
+        return new MembershipResource(
+                context(
+                        Limits.DEFAULT,
+                        new Endpoint("127.0.0.1", 0, new Gate(Optional.empty()), Optional.empty())),
+                members());
+    }
+
+    private MembershipResource.Members members() {
+        return new MembershipResource.Members(
+                true,
+                node -> node.equals(ALPHA) ? Optional.of("alpha may run VMs") : Optional.empty());
+    }
+
+    /** The real handlers of all features, in front of this cluster. */
+    public Route api(Limits limits, Endpoint endpoint) {
+        var api = context(limits, endpoint);
+        var local =
+                new MetricsResource.Local(
+                        () -> List.of(figures(new VmName("web"))),
+                        this::leaseRenewals,
+                        () -> DurationTally.Counted.NOTHING);
+        var resources =
+                Stream.of(
+                        VmFeature.resources(api),
+                        ServerFeature.resources(api, this::readmit),
+                        StatusFeature.resources(api, feed, local),
+                        AccessFeature.resources(api, this),
+                        BackupFeature.resources(api, this::backUp),
+                        DrillFeature.resources(api, this),
+                        EncryptionFeature.resources(api),
+                        UpgradeFeature.resources(api, this, () -> Optional.of("a")),
+                        ImageFeature.resources(api, this::addImage),
+                        MembershipFeature.resources(api, members()),
+                        AlertFeature.resources(() -> deliveries));
+        return HttpApi.create(
+                resources.flatMap(List::stream).toList(), new AccessControl(api, this));
+    }
+
+    @Override
+    public List<ServerName> reachable() {
+        return List.copyOf(obstacles.keySet());
+    }
+
+    /** Only alpha answers questions about disks. The answer is returned, so it needs no address. */
+    @Override
+    @SuppressWarnings({"unchecked", "NullAway"})
+    public <A> CompletionStage<A> ask(ServerName server, Question<A> question, Duration timeout) {
+        boolean isAlpha = server.equals(ALPHA);
+        Object answer =
+                switch (question.apply(null)) {
+                    case ServerDesk.Check(var spec, _) ->
+                            new Fitness(
+                                    obstacles.get(server),
+                                    warnings,
+                                    formats.getOrDefault(server, byName(spec)));
+                    case ServerDesk.ListDisks _ when isAlpha ->
+                            new ServerDesk.DisksListed(List.copyOf(files));
+                    case ServerDesk.RemoveDisk(var file, _) ->
+                            new ServerDesk.DiskRemoved(
+                                    files.remove(file)
+                                            ? Optional.empty()
+                                            : Optional.of("it is in use"));
+                    case ServerDesk.Measure(var vm, _) ->
+                            new ServerDesk.Measured(Optional.of(figures(vm)));
+                    case ServerDesk.AskClock _ -> new ServerDesk.ClockTold(clockLag);
+                    case ServerDesk.AskOutlook _ -> new ServerDesk.OutlookTold(outlook);
+                    case ServerDesk.ReadConsole _ when isAlpha ->
+                            new ServerDesk.ConsoleRead(
+                                    console.map(text -> new ConsoleLog(new Epoch(1), text)));
+                    case ServerDesk.ListImages _ when copies.containsKey(server) ->
+                            new ServerDesk.ImagesListed(copies.get(server));
+                    default -> null;
+                };
+        return answer == null
+                ? CompletableFuture.failedFuture(new TimeoutException())
+                : CompletableFuture.completedFuture((A) answer);
+    }
+
+    @Override
+    @SuppressWarnings("NullAway")
+    public CompletionStage<Reply<GuestStreams>> open(
+            ServerName server, Question<ServerDesk.GuestOpened> question) {
+        return open(((ServerDesk.OpenGuest) question.apply(null)).door());
     }
 }

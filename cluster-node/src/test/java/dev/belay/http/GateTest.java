@@ -57,7 +57,7 @@ class GateTest {
         var from = RemoteAddress.create(InetAddress.ofLiteral(peer));
         var sent = request.addAttribute(AttributeKeys.remoteAddress, from);
         var endpoint = new Endpoint("127.0.0.1", 0, gate, Optional.empty());
-        return HttpApi.create(admin, Limits.DEFAULT, endpoint)
+        return admin.api(Limits.DEFAULT, endpoint)
                 .function(SYSTEM)
                 .apply(
                         authorization.isEmpty()

@@ -4,7 +4,7 @@ import static dev.belay.http.ProblemAssert.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.admin.Admin.Readiness;
+import dev.belay.admin.Readiness;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.Proof;
 import dev.belay.decision.VmInput;

@@ -32,16 +32,14 @@ class HttpsRedirectTest {
     @Test
     void aBrowserIsRedirectedToHttpsAndAProgramIsNot(@TempDir Path folder) throws Exception {
         var certificate = SelfSignedCertificate.in(folder, "alpha", "127.0.0.1", Instant.now());
+        var endpoint =
+                new Endpoint(
+                        "127.0.0.1", 0, new Gate(Optional.empty()), Optional.of(certificate.tls()));
         var server =
                 HttpServer.start(
                                 KIT.system(),
-                                new Endpoint(
-                                        "127.0.0.1",
-                                        0,
-                                        new Gate(Optional.empty()),
-                                        Optional.of(certificate.tls())),
-                                new FakeAdmin(),
-                                Limits.DEFAULT)
+                                endpoint,
+                                new FakeAdmin().api(Limits.DEFAULT, endpoint))
                         .toCompletableFuture()
                         .get();
         var plain = URI.create("http://127.0.0.1:" + server.address().getPort() + "/");

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
-import dev.belay.admin.Admin.Readiness;
+import dev.belay.admin.Readiness;
 import dev.belay.decision.CopyStage;
 import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.drill.Drill;

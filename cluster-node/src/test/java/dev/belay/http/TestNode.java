@@ -62,7 +62,10 @@ public final class TestNode implements AutoCloseable {
     }
 
     private TestNode(Endpoint endpoint, Limits limits) {
-        server = HttpServer.start(system, endpoint, admin, limits).toCompletableFuture().join();
+        server =
+                HttpServer.start(system, endpoint, admin.api(limits, endpoint))
+                        .toCompletableFuture()
+                        .join();
     }
 
     /** Lets somebody in, and tells the word with which they choose a password. */

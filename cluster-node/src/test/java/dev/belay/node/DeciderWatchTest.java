@@ -9,6 +9,7 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.Desired;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.os.PeriodicTask;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -33,16 +34,18 @@ class DeciderWatchTest {
                         VmHistory.NEW, new VmEvent.VmCreated(Instant.now(), spec, Desired.RUNNING));
     }
 
-    private DeciderWatch watch() {
+    private PeriodicTask watch() {
         var all = List.of(waiting(HERE, 5), waiting(DULL, 1), waiting(VITAL, 9));
-        return new DeciderWatch(
-                () -> leads,
-                () -> all,
-                decided::contains,
-                vm -> {
-                    woken.add(vm);
-                    decided.add(vm);
-                });
+        var watch =
+                new DeciderWatch(
+                        () -> leads,
+                        () -> all,
+                        decided::contains,
+                        vm -> {
+                            woken.add(vm);
+                            decided.add(vm);
+                        });
+        return new PeriodicTask("decider-watch", "start VM coordinators", watch::look);
     }
 
     @Test

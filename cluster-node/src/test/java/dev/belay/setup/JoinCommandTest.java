@@ -2,6 +2,7 @@ package dev.belay.setup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.cluster.Singletons;
 import dev.belay.config.NodeSettings;
 import dev.belay.feature.membership.JoinPort;
 import dev.belay.http.FakeAdmin;
@@ -45,7 +46,7 @@ class JoinCommandTest {
         var certificate = SelfSignedCertificate.in(folder, "alpha", "127.0.0.1", Instant.now());
         fingerprint = certificate.fingerprint().toString();
         port =
-                JoinPort.open(system, "127.0.0.1", 0, admin, certificate)
+                JoinPort.open(system, "127.0.0.1", 0, admin.joining(), certificate)
                         .toCompletableFuture()
                         .join();
     }
@@ -122,7 +123,7 @@ class JoinCommandTest {
         assertThat(join(bravo, token(), "--name", "Bravo!", "--address", "10.0.0.12")).isOne();
 
         assertThat(folder.resolve("bravo/cluster.json")).doesNotExist();
-        assertThat(admin.roster.nodes()).hasSize(1);
+        assertThat(admin.state(Singletons.MEMBERS).nodes()).hasSize(1);
     }
 
     @Test
@@ -178,7 +179,7 @@ class JoinCommandTest {
                 .hasSize(2)
                 .allMatch(line -> line.contains("not assigned"));
         assertThat(folder.resolve("bravo/cluster.json")).doesNotExist();
-        assertThat(admin.roster.nodes()).hasSize(1);
+        assertThat(admin.state(Singletons.MEMBERS).nodes()).hasSize(1);
         assertThat(LocalHost.has("127.0.0.1")).isTrue();
     }
 

@@ -1,15 +1,14 @@
 package dev.belay.feature.access;
 
-import dev.belay.admin.Admin;
 import dev.belay.http.Admitted;
 import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Endpoint;
-import dev.belay.http.Limits;
-import dev.belay.http.Operations;
-import dev.belay.http.Operations.Operation;
+import dev.belay.http.HttpApi;
 import dev.belay.http.Problem;
 import dev.belay.http.RequestRate;
+import dev.belay.http.RouteTable;
+import dev.belay.http.RouteTable.Operation;
 import dev.belay.input.Fields;
 import java.nio.file.Path;
 import java.time.Clock;
@@ -21,84 +20,82 @@ import org.apache.pekko.http.javadsl.model.HttpMethods;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.headers.RawHeader;
 import org.apache.pekko.http.javadsl.server.AllDirectives;
-import org.apache.pekko.http.javadsl.server.Rejections;
 import org.apache.pekko.http.javadsl.server.Route;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Stands before all routes: a request gets to one only if whoever sent it may call it. */
-public final class AccessControl extends AllDirectives {
+public final class AccessControl extends AllDirectives implements HttpApi.Guard {
     private static final Logger LOG = LoggerFactory.getLogger(AccessControl.class);
 
     private final Authenticator callers;
     private final CrossSiteCheck foreign;
     private final RequestRate rate;
-    private final Operations operations = Operations.read();
 
-    public AccessControl(Admin admin, Limits limits, Endpoint endpoint) {
-        callers = new Authenticator(endpoint.gate(), admin, Clock.systemUTC());
-        foreign = new CrossSiteCheck(endpoint, admin.nodes(), Path.of("/"));
-        rate = new RequestRate(limits.rate(), System::nanoTime);
+    public AccessControl(ApiContext api, AccountStore accounts) {
+        var endpoint = api.endpoint();
+        callers = new Authenticator(endpoint.gate(), accounts, Clock.systemUTC());
+        foreign = new CrossSiteCheck(endpoint, api.reader().nodes(), Path.of("/"));
+        rate = new RequestRate(api.limits().rate(), System::nanoTime);
     }
 
-    public Route guard(Supplier<Route> routes) {
-        return extractRequest(request -> {
-            var operation = operations.of(request);
-            if (operation.filter(Operation::isForAnybody).isPresent()) {
-                // Only the health is answered by any name.
-                return request.method().equals(HttpMethods.GET)
-                        ? routes.get()
-                        : foreign(request)
-                                .map(problem -> problem(request, problem))
-                                .orElseGet(routes);
-            }
-            return callers.of(request)
-                    .map(caller -> known(request, caller, operation, routes))
-                    .orElseGet(() ->
-                            problem(
-                                    request,
-                                    callers.refusal(request),
-                                    RawHeader.create("WWW-Authenticate", "Bearer")));
-        });
+    @Override
+    public Route guard(
+            HttpRequest request,
+            Optional<Operation> operation,
+            Function<HttpRequest, Route> handler) {
+        if (operation.filter(Operation::isForAnybody).isPresent()) {
+            // Only the health is answered by any name.
+            return request.method().equals(HttpMethods.GET)
+                    ? handler.apply(Admitted.as(request, () -> knows(request)))
+                    : foreign(request)
+                            .map(problem -> problem(request, problem))
+                            .orElseGet(() -> handler.apply(request));
+        }
+        return callers.of(request)
+                .map(caller -> known(request, caller, operation, handler))
+                .orElseGet(() ->
+                        problem(
+                                request,
+                                callers.refusal(request),
+                                RawHeader.create("WWW-Authenticate", "Bearer")));
     }
 
     private Route known(
             HttpRequest request,
             Caller caller,
             Optional<Operation> operation,
-            Supplier<Route> routes) {
+            Function<HttpRequest, Route> handler) {
         return foreign(request)
                 .or(() -> operation.flatMap(asked -> refusal(request, caller, asked)))
                 .map(problem -> problem(request, problem))
                 .orElseGet(() ->
                         operation.isPresent() || caller.isRoot()
-                                ? paced(request, () -> mapRequest(signed(caller), routes))
-                                : nothingThere(request));
+                                ? paced(request, () -> handler.apply(signed(caller, request)))
+                                : handler.apply(request));
     }
 
-    private Function<HttpRequest, HttpRequest> signed(Caller caller) {
-        return request -> {
-            if (!request.method().equals(HttpMethods.GET)) {
-                LOG.info(
-                        "{} from {}{}: {} {}",
-                        caller.name(),
-                        caller.from().isEmpty() ? "localhost" : caller.from(),
-                        caller.with().isEmpty() ? "" : " via " + Fields.shown(caller.with()),
-                        request.method().value(),
-                        Fields.shown(request.getUri().getPathString()));
-            }
-            // A login may end while somebody still listens.
-            return Admitted.as(
-                    caller.signed(request),
-                    () ->
-                            callers.of(request)
-                                    .filter(now -> now.name().equals(caller.name()))
-                                    .isPresent());
-        };
+    private HttpRequest signed(Caller caller, HttpRequest request) {
+        if (!request.method().equals(HttpMethods.GET)) {
+            LOG.info(
+                    "{} from {}{}: {} {}",
+                    caller.name(),
+                    caller.from().isEmpty() ? "localhost" : caller.from(),
+                    caller.with().isEmpty() ? "" : " via " + Fields.shown(caller.with()),
+                    request.method().value(),
+                    Fields.shown(request.getUri().getPathString()));
+        }
+        // A login may end while somebody still listens.
+        return Admitted.as(
+                caller.signed(request),
+                () ->
+                        callers.of(request)
+                                .filter(now -> now.name().equals(caller.name()))
+                                .isPresent());
     }
 
     /** Whether this node answers whoever sent the request more than a stranger. */
-    public boolean knows(HttpRequest request) {
+    private boolean knows(HttpRequest request) {
         return callers.of(request).isPresent() && foreign(request).isEmpty();
     }
 
@@ -120,7 +117,7 @@ public final class AccessControl extends AllDirectives {
                                     .formatted(needed.word(), caller.name(), may.inWords())));
         }
         if (operation.isOfOneVm()) {
-            return Optional.of(Operations.name(request))
+            return Optional.of(RouteTable.name(request))
                     .filter(vm -> !may.isFor(vm))
                     .map(caller::isNotFor);
         }
@@ -130,13 +127,6 @@ public final class AccessControl extends AllDirectives {
                                 "This operation affects all VMs, but %s has the role %s"
                                         .formatted(caller.name(), may.inWords())))
                 : Optional.empty();
-    }
-
-    /** Answers as if a route that only root may call did not exist. */
-    private Route nothingThere(HttpRequest request) {
-        return operations.methods(request).stream()
-                .map(method -> reject(Rejections.method(method)))
-                .reduce(reject(), (one, other) -> concat(one, other));
     }
 
     /**

@@ -1,14 +1,15 @@
 package dev.belay.feature.access;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.Outcome;
+import dev.belay.admin.ClusterReader;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.AccessLife;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Allowance;
 import dev.belay.decision.access.Role;
+import dev.belay.entity.Reply;
 import dev.belay.feature.vm.VmResource;
 import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
 import dev.belay.http.Endpoint;
@@ -17,6 +18,8 @@ import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
 import dev.belay.http.RequestBody;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
 import dev.belay.input.Choice;
 import dev.belay.input.Fields;
 import java.time.Duration;
@@ -31,20 +34,22 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /users} and {@code /tokens}: whom the cluster lets in, and as what. */
-public final class AccessResource {
+public final class AccessResource implements Resource {
     private static final String NAME_FORM =
             "1 to 40 characters (a-z, 0-9, '.' or '-'), starting with a letter";
     private static final String VMS_FORM = "a VM name or a wildcard pattern like 'web*'";
     private static final int MOST = 40;
 
-    private final Admin admin;
+    private final ClusterReader reader;
+    private final AccountStore store;
     private final Carrier carrier;
     private final Endpoint endpoint;
 
-    public AccessResource(Admin admin, Duration patience, Endpoint endpoint) {
-        this.admin = admin;
-        this.endpoint = endpoint;
-        this.carrier = new Carrier(patience);
+    public AccessResource(ApiContext api, AccountStore store) {
+        this.reader = api.reader();
+        this.store = store;
+        this.endpoint = api.endpoint();
+        this.carrier = api.carrier();
     }
 
     /**
@@ -103,24 +108,34 @@ public final class AccessResource {
      */
     public record NewToken(String name, Role role, List<String> vms, String token, Instant end) {}
 
-    public CompletionStage<HttpResponse> users(HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("listUsers", this::users);
+        routes.on("listTokens", this::tokens);
+        routes.on("addUser", this::addUser);
+        routes.on("issueToken", this::issueToken);
+        routes.onNamed("removeUser", this::removeUser);
+        routes.onNamed("removeToken", this::removeToken);
+    }
+
+    private CompletionStage<HttpResponse> users(HttpRequest request) {
         Query.of(request);
         var now = Instant.now();
         return shown(
-                admin.accounts().users().stream().map(user -> UserView.of(user, now)).toList());
+                store.accounts().users().stream().map(user -> UserView.of(user, now)).toList());
     }
 
-    public CompletionStage<HttpResponse> tokens(HttpRequest request) {
+    private CompletionStage<HttpResponse> tokens(HttpRequest request) {
         Query.of(request);
-        return shown(admin.accounts().tokens().stream().map(TokenView::of).toList());
+        return shown(store.accounts().tokens().stream().map(TokenView::of).toList());
     }
 
     private CompletionStage<HttpResponse> shown(List<?> all) {
         return CompletableFuture.completedFuture(
-                Answers.json(200, all, Answers.current(admin.isCurrent())));
+                Answers.json(200, all, Answers.current(reader.isCurrent())));
     }
 
-    public CompletionStage<HttpResponse> addUser(HttpRequest request) {
+    private CompletionStage<HttpResponse> addUser(HttpRequest request) {
         Query.of(request);
         var word = Secrets.invitation();
         var wish =
@@ -143,7 +158,7 @@ public final class AccessResource {
                                         Instant.now().plus(AccessLife.INVITATION_LASTS))));
     }
 
-    public CompletionStage<HttpResponse> issueToken(HttpRequest request) {
+    private CompletionStage<HttpResponse> issueToken(HttpRequest request) {
         Query.of(request);
         var word = Secrets.token();
         var wish =
@@ -173,7 +188,7 @@ public final class AccessResource {
                                         Instant.now().plus(wish.length()))));
     }
 
-    public CompletionStage<HttpResponse> removeUser(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> removeUser(String name, HttpRequest request) {
         Query.of(request);
         return carry(
                         Caller.of(request),
@@ -183,7 +198,7 @@ public final class AccessResource {
                 .thenApply(_ -> Answers.json(200, Map.of("removed", name)));
     }
 
-    public CompletionStage<HttpResponse> removeToken(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> removeToken(String name, HttpRequest request) {
         Query.of(request);
         return carry(
                         Caller.of(request),
@@ -230,8 +245,8 @@ public final class AccessResource {
     }
 
     private String configuredApi() {
-        return admin.nodes().stream()
-                .filter(node -> node.name().equals(admin.readiness().node()))
+        return reader.nodes().stream()
+                .filter(node -> node.name().equals(reader.readiness().node()))
                 .map(node ->
                         node.api().isEmpty()
                                 ? "%s://%s:%d"
@@ -255,11 +270,11 @@ public final class AccessResource {
                         look,
                         "Retrying is safe: duplicates are rejected, and nothing is removed twice",
                         true),
-                admin.request(wish, caller.asks(wish)),
+                store.request(wish, caller.asks(wish)),
                 AccessResource::refused);
     }
 
-    static Problem refused(Outcome.Refused<Accounts> refused) {
+    static Problem refused(Reply.Refused<Accounts> refused) {
         return new Problem(
                 switch (refused.reason()) {
                     case NOT_FOUND -> Code.ACCOUNT_NOT_FOUND;

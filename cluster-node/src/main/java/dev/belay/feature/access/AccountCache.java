@@ -1,28 +1,38 @@
 package dev.belay.feature.access;
 
-import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.ClusterVersion;
+import dev.belay.cluster.Singletons;
+import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
-import dev.belay.os.PeriodicTask;
+import dev.belay.decision.access.Asked;
+import dev.belay.entity.Reply;
+import dev.belay.feature.NodeContext;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.function.IntSupplier;
 
 /**
  * Who may ask, as this node knows it. When its process starts, it has not read the journal yet, and
  * would take the cluster for one without accounts, which lets everybody in. So a file remembers
  * that there are some.
  */
-public final class AccountCache {
+public final class AccountCache implements AccountStore {
     /** There are accounts, but nobody is known yet. */
     private static final Accounts UNREAD = new Accounts(1, List.of(), List.of());
 
-    private final ClusterModel model;
-    private final IntSupplier version;
+    private static final int POLLS = 100;
+    private static final Executor LATER =
+            CompletableFuture.delayedExecutor(20, TimeUnit.MILLISECONDS);
+
+    private final NodeContext node;
     private final Runnable begin;
     private final Path file;
     private final Consumer<Boolean> told;
@@ -31,49 +41,67 @@ public final class AccountCache {
     private volatile boolean ready;
 
     /**
-     * @param version the cluster's
      * @param begin lets this node decide about accounts; runs once, when all nodes understand them
      * @param told hears again and again whether there are any
      */
-    public AccountCache(
-            ClusterModel model,
-            IntSupplier version,
-            Runnable begin,
-            Path dataDir,
-            Consumer<Boolean> told) {
-        this.model = model;
+    public AccountCache(NodeContext node, Runnable begin, Consumer<Boolean> told) {
+        this.node = node;
         this.begin = begin;
-        this.version = version;
-        this.file = dataDir.resolve("has-accounts");
+
+        this.file = node.settings().dataDir().resolve("has-accounts");
         this.told = told;
         this.used = Files.exists(file);
     }
 
-    public Accounts now() {
-        var read = model.accounts();
+    @Override
+    public Accounts accounts() {
+        var read = node.reader().state(Singletons.ACCOUNTS);
         return used && !read.areUsed() ? UNREAD : read;
     }
 
-    public PeriodicTask looks() {
-        return new PeriodicTask("known-accounts", "record that accounts exist", this::look);
-    }
-
     /** Whether the cluster's version has accounts at all. */
-    public boolean canBe() {
-        return version.getAsInt() > ClusterVersion.FIRST;
+    private boolean canBe() {
+        return node.reader().version() > ClusterVersion.FIRST;
     }
 
-    /** Whether accounts can be changed. */
-    public boolean areReady() {
-        return ready;
+    @Override
+    public boolean knowsAccounts() {
+        return node.isCaughtUp().getAsBoolean() || !canBe();
     }
 
-    private void look() {
+    @Override
+    public CompletionStage<Reply<Accounts>> request(AccessInput request, Asked by) {
+        if (!ready) {
+            return CompletableFuture.completedFuture(
+                    Reply.conflict(
+                            node.reader()
+                                    .versionRefusal(ClusterVersion.FIRST + 1)
+                                    .orElse("This node has just started. Try again in a moment")));
+        }
+        return node.entities()
+                .request(Singletons.ACCOUNTS, request, Optional.of(by))
+                .thenCompose(reply -> onceKnown(reply, POLLS));
+    }
+
+    /**
+     * Waits until this node has read the change. Otherwise somebody who has just logged in would be
+     * a stranger with the next request. A node that was cut off meanwhile gives up.
+     */
+    private CompletionStage<Reply<Accounts>> onceKnown(Reply<Accounts> reply, int polls) {
+        return polls > 0
+                        && reply instanceof Reply.Done<Accounts>(var stored)
+                        && accounts().changes() < stored.changes()
+                ? CompletableFuture.runAsync(() -> {}, LATER)
+                        .thenCompose(_ -> onceKnown(reply, polls - 1))
+                : CompletableFuture.completedFuture(reply);
+    }
+
+    void look() {
         if (!ready && canBe()) {
             begin.run();
             ready = true;
         }
-        if (!used && model.accounts().areUsed()) {
+        if (!used && node.reader().state(Singletons.ACCOUNTS).areUsed()) {
             try {
                 Files.writeString(file, "");
             } catch (IOException e) {
@@ -81,6 +109,6 @@ public final class AccountCache {
             }
             used = true;
         }
-        told.accept(now().areUsed());
+        told.accept(accounts().areUsed());
     }
 }

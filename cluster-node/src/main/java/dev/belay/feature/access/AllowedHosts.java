@@ -1,6 +1,6 @@
 package dev.belay.feature.access;
 
-import dev.belay.admin.Admin.NodeInfo;
+import dev.belay.admin.NodeInfo;
 import dev.belay.http.Endpoint;
 import dev.belay.input.Addresses;
 import java.io.IOException;

@@ -1,6 +1,5 @@
 package dev.belay.feature.access;
 
-import dev.belay.admin.Admin;
 import dev.belay.decision.access.Accounts;
 import dev.belay.http.Caller;
 import dev.belay.http.Gate;
@@ -33,10 +32,10 @@ final class Authenticator {
 
     private final BooleanSupplier knows;
 
-    Authenticator(Gate gate, Admin admin, Clock clock) {
+    Authenticator(Gate gate, AccountStore store, Clock clock) {
         this.gate = gate;
-        this.accounts = admin::accounts;
-        this.knows = admin::knowsAccounts;
+        this.accounts = store::accounts;
+        this.knows = store::knowsAccounts;
         this.clock = clock;
     }
 

@@ -1,6 +1,6 @@
 package dev.belay.feature.access;
 
-import dev.belay.admin.Admin.NodeInfo;
+import dev.belay.admin.NodeInfo;
 import dev.belay.http.Endpoint;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;

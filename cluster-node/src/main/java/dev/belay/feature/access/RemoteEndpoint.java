@@ -1,17 +1,17 @@
 package dev.belay.feature.access;
 
-import dev.belay.admin.Admin;
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
 import dev.belay.http.Endpoint;
 import dev.belay.http.HttpServer;
-import dev.belay.http.Limits;
 import dev.belay.os.PeriodicTask;
 import dev.belay.tls.SelfSignedCertificate;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.concurrent.ExecutionException;
+import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.http.javadsl.server.Route;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -24,13 +24,19 @@ public final class RemoteEndpoint {
 
     private final ActorSystem<?> system;
     private final Endpoint endpoint;
-    private final Admin admin;
+    private final Function<Endpoint, Route> api;
+    private final AccountStore accounts;
     private boolean isOpen;
 
-    private RemoteEndpoint(ActorSystem<?> system, Endpoint endpoint, Admin admin) {
+    private RemoteEndpoint(
+            ActorSystem<?> system,
+            Endpoint endpoint,
+            Function<Endpoint, Route> api,
+            AccountStore accounts) {
         this.system = system;
         this.endpoint = endpoint;
-        this.admin = admin;
+        this.api = api;
+        this.accounts = accounts;
     }
 
     /** The configured endpoint, and where people on other machines log in. */
@@ -59,20 +65,24 @@ public final class RemoteEndpoint {
     }
 
     /** Opens it when there are accounts, and closes it with the actor system. */
-    public static PeriodicTask keep(ActorSystem<?> system, Endpoint outside, Admin admin) {
+    public static PeriodicTask keep(
+            ActorSystem<?> system,
+            Endpoint outside,
+            Function<Endpoint, Route> api,
+            AccountStore accounts) {
         return new PeriodicTask(
                 "outer-endpoint",
                 "enable remote login",
-                new RemoteEndpoint(system, outside, admin)::look);
+                new RemoteEndpoint(system, outside, api, accounts)::look);
     }
 
     private void look() throws InterruptedException {
-        if (isOpen || !admin.accounts().areUsed()) {
+        if (isOpen || !accounts.accounts().areUsed()) {
             return;
         }
         try {
             var server =
-                    HttpServer.start(system, endpoint, admin, Limits.DEFAULT)
+                    HttpServer.start(system, endpoint, api.apply(endpoint))
                             .toCompletableFuture()
                             .get();
             isOpen = true;

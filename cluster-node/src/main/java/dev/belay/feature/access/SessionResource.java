@@ -1,14 +1,14 @@
 package dev.belay.feature.access;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.Outcome;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Accounts.User;
 import dev.belay.decision.access.Asked;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.Secret;
+import dev.belay.entity.Reply;
 import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
 import dev.belay.http.Endpoint;
@@ -18,9 +18,10 @@ import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
 import dev.belay.http.RequestBody;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
 import dev.belay.input.Fields;
 import java.time.Clock;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -39,7 +40,7 @@ import org.apache.pekko.http.javadsl.model.headers.RawHeader;
  * from then on. It comes as a cookie. No script can read that, and pages of other sites do not send
  * it.
  */
-public final class SessionResource {
+public final class SessionResource implements Resource {
     private static final int MOST = 60;
 
     /** Leaves room for the whole line that {@code belay user add} prints. */
@@ -48,19 +49,19 @@ public final class SessionResource {
     private static final CompletionStage<Accounts> NOTHING_TO_DO =
             CompletableFuture.completedFuture(Accounts.NEW);
 
-    private final Admin admin;
+    private final AccountStore store;
     private final Carrier carrier;
     private final Gate gate;
     private final Authenticator callers;
     private final LoginThrottle guesses = new LoginThrottle(System::nanoTime);
     private final Endpoint endpoint;
 
-    public SessionResource(Admin admin, Duration patience, Endpoint endpoint) {
-        this.admin = admin;
-        this.carrier = new Carrier(patience);
-        this.gate = endpoint.gate();
-        this.callers = new Authenticator(gate, admin, Clock.systemUTC());
-        this.endpoint = endpoint;
+    public SessionResource(ApiContext api, AccountStore store) {
+        this.store = store;
+        this.carrier = api.carrier();
+        this.gate = api.endpoint().gate();
+        this.callers = new Authenticator(gate, store, Clock.systemUTC());
+        this.endpoint = api.endpoint();
     }
 
     /**
@@ -99,12 +100,19 @@ public final class SessionResource {
     private record Attempt(
             Optional<String> name, Optional<String> invitation, String password, String from) {}
 
-    public CompletionStage<HttpResponse> show(HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("showSession", this::show);
+        routes.on("openSession", this::open);
+        routes.on("closeSession", this::close);
+    }
+
+    private CompletionStage<HttpResponse> show(HttpRequest request) {
         Query.of(request);
         return CompletableFuture.completedFuture(Answers.json(200, view(Caller.of(request))));
     }
 
-    public CompletionStage<HttpResponse> open(HttpRequest request) {
+    private CompletionStage<HttpResponse> open(HttpRequest request) {
         Query.of(request);
         return ((HttpEntity.Strict) request.entity()).getData().isEmpty()
                 ? withToken(request)
@@ -119,7 +127,7 @@ public final class SessionResource {
         if (callers.isNoPage(request)) {
             return opened(callers.of(request).orElseThrow(), Gate.word(authorization));
         }
-        if (gate.session().isPresent() || admin.accounts().areUsed()) {
+        if (gate.session().isPresent() || store.accounts().areUsed()) {
             throw new ProblemException(callers.refusal(request));
         }
         return opened(Caller.ANYBODY, Optional.empty());
@@ -131,7 +139,7 @@ public final class SessionResource {
                         (HttpEntity.Strict) request.entity(),
                         "name and password",
                         SessionResource::attempt);
-        if (!admin.knowsAccounts()) {
+        if (!store.knowsAccounts()) {
             throw new ProblemException(Authenticator.notYet());
         }
         var word = Secrets.token();
@@ -165,7 +173,7 @@ public final class SessionResource {
     private CompletionStage<Accounts> choose(
             Attempt attempt, String invitation, String address, String word) {
         var secret = Secrets.ofInvitation(invitation);
-        var user = admin.accounts().invited(secret, Instant.now());
+        var user = store.accounts().invited(secret, Instant.now());
         if (user.isEmpty()) {
             throw new ProblemException(
                     Code.UNAUTHORIZED,
@@ -190,7 +198,7 @@ public final class SessionResource {
                             "Too many failed logins from this address. Nothing was changed.",
                             "Try again in %d s.".formatted(wait.toSeconds() + 1));
                 });
-        var user = admin.accounts().user(name);
+        var user = store.accounts().user(name);
         var kept = user.flatMap(User::password);
         return compared(name, address, attempt, kept)
                 .thenCompose(isRight -> {
@@ -228,11 +236,11 @@ public final class SessionResource {
                         "/api/v1/session",
                         "Retrying is safe: log in with your user name and password",
                         true),
-                admin.request(wish, new Asked(Instant.now(), name, address, "", what)),
+                store.request(wish, new Asked(Instant.now(), name, address, "", what)),
                 SessionResource::refused);
     }
 
-    private static Problem refused(Outcome.Refused<Accounts> refused) {
+    private static Problem refused(Reply.Refused<Accounts> refused) {
         return AccessResource.refused(refused);
     }
 
@@ -256,11 +264,11 @@ public final class SessionResource {
     }
 
     /** Ends a login, or only takes the cookie away that stands for a token. */
-    public CompletionStage<HttpResponse> close(HttpRequest request) {
+    private CompletionStage<HttpResponse> close(HttpRequest request) {
         Query.of(request);
         var word = Gate.word(Authenticator.authorization(request)).or(() -> of(request));
         return word.map(it ->
-                        admin.accounts().areUsed() ? logOut(Caller.of(request), it) : NOTHING_TO_DO)
+                        store.accounts().areUsed() ? logOut(Caller.of(request), it) : NOTHING_TO_DO)
                 .orElse(NOTHING_TO_DO)
                 .thenApply(_ ->
                         Answers.json(200, Map.of("open", false))

@@ -1,16 +1,21 @@
 package dev.belay.feature.alert;
 
-import dev.belay.cluster.Lifeline;
 import dev.belay.cluster.NodeReport;
 import dev.belay.cluster.NodeReports;
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
+import dev.belay.feature.Feature;
+import dev.belay.feature.NodeContext;
+import dev.belay.http.Answers;
 import dev.belay.http.Endpoint;
-import dev.belay.node.ClusterAdmin;
+import dev.belay.http.Query;
+import dev.belay.http.Resource;
 import dev.belay.tls.ServerCertificate;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -19,13 +24,11 @@ import java.util.stream.Stream;
 public final class AlertFeature {
     private AlertFeature() {}
 
-    /** Returns the alerts, which the caller starts and closes. */
-    public static AlertService of(
-            NodeSettings settings,
-            ClusterAdmin admin,
-            BooleanSupplier leads,
-            Lifeline lifeline,
-            Endpoint endpoint) {
+    /**
+     * @param hasAccounts whether people can log in from other machines
+     */
+    public static Feature of(NodeContext node, Endpoint endpoint, BooleanSupplier hasAccounts) {
+        var settings = node.settings();
         var self = settings.self();
         var ways =
                 new AlertTransports(
@@ -41,9 +44,9 @@ public final class AlertFeature {
                                                 () -> firstNode(settings))));
         var alerts =
                 new AlertService(
-                        admin,
+                        node.reader(),
                         self.name(),
-                        leads,
+                        node.journal()::isLeader,
                         Clock.systemUTC(),
                         ways,
                         settings.text("alerts.heartbeat-url"),
@@ -64,7 +67,7 @@ public final class AlertFeature {
                         new NodeReport(
                                 endpoint.consoleUrl(
                                                 HostAddress.beforePort(self.address()),
-                                                admin.accounts().areUsed())
+                                                hasAccounts.getAsBoolean())
                                         .orElse(""),
                                 !alerts.undelivered().isEmpty(),
                                 Stream.concat(
@@ -78,10 +81,26 @@ public final class AlertFeature {
                                                         .stream())
                                         .toList());
         var reports = new NodeReports(settings.directory(), settings.lifelines().node(), own);
-        lifeline.reportIs(own);
-        admin.alertsAre(alerts::test, reports::of);
-        reports.start();
-        return alerts;
+        node.lifeline().reportIs(own);
+        node.notices().reportsAre(reports::of);
+        return new Feature(
+                _ -> resources(alerts::test),
+                Stream.concat(alerts.tasks().stream(), Stream.of(reports.task())).toList());
+    }
+
+    /**
+     * @param test sends a test alert by all channels, and blocks until they have answered
+     */
+    public static List<Resource> resources(Supplier<List<Delivery>> test) {
+        return List.of(routes ->
+                routes.on(
+                        "testAlerts",
+                        request -> {
+                            Query.of(request);
+                            return CompletableFuture.supplyAsync(
+                                    () -> Answers.json(200, test.get()),
+                                    Thread::startVirtualThread);
+                        }));
     }
 
     /** Tells this cluster from others, whose nodes have other addresses. */

@@ -1,8 +1,9 @@
 package dev.belay.feature.alert;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.NodeInfo;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.NodeReport;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.alert.Alert;
 import dev.belay.decision.alert.AlertSender;
 import dev.belay.decision.alert.Alerts;
@@ -41,7 +42,7 @@ public final class AlertService {
     private static final Duration HEARTBEAT = Duration.ofMinutes(1);
     private static final Logger LOG = LoggerFactory.getLogger(AlertService.class);
 
-    private final Admin admin;
+    private final ClusterReader reader;
     private final ServerName self;
     private final BooleanSupplier leads;
     private final Clock clock;
@@ -57,14 +58,14 @@ public final class AlertService {
      * @param heartbeat a URL; may be empty
      */
     AlertService(
-            Admin admin,
+            ClusterReader reader,
             ServerName self,
             BooleanSupplier leads,
             Clock clock,
             AlertTransports ways,
             String heartbeat,
             Path dataDir) {
-        this.admin = admin;
+        this.reader = reader;
         this.self = self;
         this.leads = leads;
         this.clock = clock;
@@ -85,7 +86,7 @@ public final class AlertService {
                 .filter(outbox -> alerts.tracked().contains(outbox.problemId(self)))
                 .forEach(AlertOutbox::suspect);
         channels.addAll(outboxes);
-        BooleanSupplier hasQuorum = () -> leads.getAsBoolean() && admin.isCurrent();
+        BooleanSupplier hasQuorum = () -> leads.getAsBoolean() && reader.isCurrent();
         if (ways.webhook().isMonitor()) {
             channels.add(
                     new Heartbeat(
@@ -118,30 +119,31 @@ public final class AlertService {
         }
     }
 
-    public void start() {
-        threads.forEach(PeriodicTask::start);
-    }
-
-    public void close() {
-        threads.forEach(PeriodicTask::close);
+    List<PeriodicTask> tasks() {
+        return List.copyOf(threads);
     }
 
     private void look() {
         if (!knows) {
             // Until it has read the journal, all that it finds would look new or resolved.
-            knows = admin.isCurrent() || System.nanoTime() - begun > ALONE.toNanos();
+            knows = reader.isCurrent() || System.nanoTime() - begun > ALONE.toNanos();
             return;
         }
-        var seen = ClusterObserver.by(admin);
+        var seen = ClusterObserver.by(reader);
         var conditions = seen.conditions();
         var concerns = Status.of(seen, conditions).concerns();
         var reporting =
                 seen.nodes().stream()
                         .map(ObservedNode::name)
-                        .filter(node -> admin.report(node).isPresent())
+                        .filter(node -> reader.report(node).isPresent())
                         .collect(Collectors.toSet());
         var resolution =
-                new Resolution(seen, conditions, admin.backupPlans(), admin.drillPlan(), reporting);
+                new Resolution(
+                        seen,
+                        conditions,
+                        reader.state(Singletons.BACKUPS),
+                        reader.state(Singletons.DRILLS),
+                        reporting);
         var step =
                 alerts.look(
                         concerns,
@@ -206,11 +208,11 @@ public final class AlertService {
     private Alerts.Duty duty(ObservedCluster seen) {
         return AlertSender.duty(
                 self,
-                admin.isCurrent(),
+                reader.isCurrent(),
                 leads.getAsBoolean(),
-                admin.nodes().stream().filter(NodeInfo::reachable).map(NodeInfo::name).toList(),
+                reader.nodes().stream().filter(NodeInfo::reachable).map(NodeInfo::name).toList(),
                 seen.nodes().stream()
-                        .flatMap(node -> admin.report(node.name()).stream())
+                        .flatMap(node -> reader.report(node.name()).stream())
                         .anyMatch(NodeReport::hasUndeliveredAlerts));
     }
 

@@ -2,9 +2,9 @@ package dev.belay.feature.backup;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.admin.Admin.Outcome;
 import dev.belay.decision.backup.BackupPlan.BackupTry;
-import dev.belay.qemu.host.StoredJson;
+import dev.belay.entity.Reply;
+import dev.belay.http.Json;
 import dev.belay.server.GuestStreams;
 import java.time.Clock;
 import java.time.Duration;
@@ -60,12 +60,12 @@ final class BackupMonitor {
      *
      * @param begins fails by itself if nobody answers
      */
-    Optional<BackupTry> follow(CompletionStage<Outcome<GuestStreams>> begins)
+    Optional<BackupTry> follow(CompletionStage<Reply<GuestStreams>> begins)
             throws InterruptedException {
         try {
             return switch (begins.toCompletableFuture().get()) {
-                case Outcome.Refused<GuestStreams>(_, var why) -> failed(why);
-                case Outcome.Done<GuestStreams>(var news) -> listen(news);
+                case Reply.Refused<GuestStreams>(_, var why) -> failed(why);
+                case Reply.Done<GuestStreams>(var news) -> listen(news);
             };
         } catch (ExecutionException | JsonProcessingException e) {
             return failed("The server running the backup stopped responding");
@@ -94,7 +94,7 @@ final class BackupMonitor {
                 var end =
                         line.isEmpty()
                                 ? failed("Lost the connection to the server running the backup")
-                                : heard(StoredJson.MAPPER.readTree(line.get().utf8String()));
+                                : heard(Json.MAPPER.readTree(line.get().utf8String()));
                 if (end.isPresent()) {
                     return end;
                 }

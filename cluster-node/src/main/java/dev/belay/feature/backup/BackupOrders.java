@@ -1,7 +1,7 @@
 package dev.belay.feature.backup;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.admin.Admin;
+import dev.belay.admin.ClusterReader;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.http.Json;
 import dev.belay.model.DiskKind;
@@ -27,17 +27,18 @@ public final class BackupOrders {
      * @param to the user's folder, in which the backup is a new one
      * @param keep as {@link BackupOrder#keep}
      */
-    public static BackupOrder of(Admin admin, VmSpec spec, String to, int keep, Instant now) {
+    public static BackupOrder of(
+            ClusterReader reader, VmSpec spec, String to, int keep, Instant now) {
         var folder = "%s/%s-%s".formatted(to.replaceAll("/+$", ""), spec.name(), TIME.format(now));
-        return new BackupOrder(folder, specification(spec, folder), keep, needed(admin));
+        return new BackupOrder(folder, specification(spec, folder), keep, needed(reader));
     }
 
     /**
      * Returns the directories with files that a VM needs, such as a restored one that has not
      * started yet.
      */
-    private static Set<String> needed(Admin admin) {
-        return admin.vms().stream()
+    private static Set<String> needed(ClusterReader reader) {
+        return reader.vms().stream()
                 .flatMap(vm -> vm.vm().past().withoutSpentImages(vm.vm().spec()).files())
                 .map(path -> String.valueOf(Path.of(path).getParent()))
                 .collect(Collectors.toSet());

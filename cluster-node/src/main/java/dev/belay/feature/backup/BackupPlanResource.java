@@ -1,7 +1,8 @@
 package dev.belay.feature.backup;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.Outcome;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.decision.backup.BackupPlan;
@@ -10,9 +11,10 @@ import dev.belay.decision.backup.BackupPlan.Daily;
 import dev.belay.decision.backup.BackupPlanInput.PlanBackups;
 import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.feature.drill.DrillPlanResource;
+import dev.belay.entity.Reply;
 import dev.belay.feature.vm.VmResource;
 import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
 import dev.belay.http.Problem;
@@ -20,10 +22,11 @@ import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
 import dev.belay.http.RequestBody;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
+import dev.belay.input.Amounts;
 import dev.belay.input.Fields;
 import dev.belay.model.VmName;
-import java.time.Clock;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -35,13 +38,14 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /backups} and {@code /vms/{name}/backup/plan}: the backups that Belay makes by itself. */
-public final class BackupPlanResource {
+public final class BackupPlanResource implements Resource {
     private static final int LONGEST_FOLDER = 200;
     private static final String USUAL_TIME = "03:00";
 
-    private final Admin admin;
+    private final ClusterReader reader;
+    private final EntityRequests entities;
     private final Carrier carrier;
-    private final Clock clock;
+
     private final Function<VmName, CompletionStage<Present>> vms;
 
     /** What the API shows of a plan. */
@@ -68,30 +72,31 @@ public final class BackupPlanResource {
         }
     }
 
-    /**
-     * @param vms finds a VM, or fails with the problem that there is none
-     */
-    public BackupPlanResource(
-            Admin admin,
-            Duration patience,
-            Clock clock,
-            Function<VmName, CompletionStage<Present>> vms) {
-        this.admin = admin;
-        this.carrier = new Carrier(patience);
-        this.clock = clock;
-        this.vms = vms;
+    public BackupPlanResource(ApiContext api) {
+        this.reader = api.reader();
+        this.entities = api.entities();
+        this.carrier = api.carrier();
+
+        this.vms = VmResource.finder(api);
     }
 
-    public CompletionStage<HttpResponse> list(HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("listBackupPlans", this::list);
+        routes.onNamed("planBackups", this::plan);
+        routes.onNamed("endBackups", this::end);
+    }
+
+    private CompletionStage<HttpResponse> list(HttpRequest request) {
         Query.of(request);
         return CompletableFuture.completedFuture(
                 Answers.json(
                         200,
-                        views(admin.backupPlans(), Caller.of(request)),
-                        Answers.current(admin.isCurrent())));
+                        views(reader.state(Singletons.BACKUPS), Caller.of(request)),
+                        Answers.current(reader.isCurrent())));
     }
 
-    public CompletionStage<HttpResponse> plan(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> plan(String name, HttpRequest request) {
         var caller = operator(request);
         var daily =
                 RequestBody.read(
@@ -117,11 +122,11 @@ public final class BackupPlanResource {
     /**
      * The plan of a deleted VM can be ended, too. A name without plan or VM may be a typing error.
      */
-    public CompletionStage<HttpResponse> end(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> end(String name, HttpRequest request) {
         var caller = operator(request);
         var vm = VmResource.name(name);
         var wish = new PlanBackups(vm, Optional.empty());
-        return admin.backupPlans().of(vm).isPresent()
+        return reader.state(Singletons.BACKUPS).of(vm).isPresent()
                 ? carry(caller, wish)
                 : vms.apply(vm).thenCompose(_ -> carry(caller, wish));
     }
@@ -144,9 +149,9 @@ public final class BackupPlanResource {
         var at =
                 fields.text(
                                 "at",
-                                DrillPlanResource.MOST_ZONE,
+                                Amounts.MOST_ZONE,
                                 "a time of day like 03:00",
-                                text -> text.matches(DrillPlanResource.TIME))
+                                text -> text.matches(Amounts.TIME_OF_DAY))
                         .orElse(USUAL_TIME)
                         .split(":", -1);
         return new Daily(
@@ -154,7 +159,7 @@ public final class BackupPlanResource {
                 keep,
                 Integer.parseInt(at[0]),
                 Integer.parseInt(at[1]),
-                fields.text("zone", DrillPlanResource.MOST_ZONE).orElse("UTC"));
+                fields.text("zone", Amounts.MOST_ZONE).orElse("UTC"));
     }
 
     private CompletionStage<HttpResponse> carry(Caller caller, PlanBackups wish) {
@@ -164,20 +169,20 @@ public final class BackupPlanResource {
                                 "/api/v1/backups",
                                 "Retrying is safe: the request is idempotent",
                                 true),
-                        admin.request(wish, Optional.of(caller.asks(wish))),
+                        entities.request(Singletons.BACKUPS, wish, Optional.of(caller.asks(wish))),
                         BackupPlanResource::refused)
                 .thenApply(plans -> Answers.json(200, views(plans, caller)));
     }
 
     private List<BackupPlanView> views(BackupPlans plans, Caller caller) {
-        var now = clock.instant();
+        var now = Instant.now();
         return plans.all().stream()
                 .filter(plan -> caller.mayAskFor(plan.vm()))
                 .map(plan -> BackupPlanView.of(plan, now))
                 .toList();
     }
 
-    private static Problem refused(Outcome.Refused<BackupPlans> refused) {
+    private static Problem refused(Reply.Refused<BackupPlans> refused) {
         return new Problem(
                 refused.reason() == Reason.UNSUPPORTED ? Code.UNSUPPORTED : Code.CONFLICT,
                 Carrier.sentence(refused.message()),

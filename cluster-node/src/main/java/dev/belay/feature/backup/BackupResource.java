@@ -1,57 +1,54 @@
 package dev.belay.feature.backup;
 
-import dev.belay.admin.Admin;
+import dev.belay.admin.ClusterReader;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.feature.vm.VmResource;
+import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.VmName;
-import java.time.Clock;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
-import org.apache.pekko.http.javadsl.model.ContentType;
-import org.apache.pekko.http.javadsl.model.HttpCharsets;
-import org.apache.pekko.http.javadsl.model.HttpEntities;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
-import org.apache.pekko.http.javadsl.model.MediaTypes;
 
 /** {@code /vms/{name}/backup}: begins a backup, and tells how far it is. */
-public final class BackupResource {
+public final class BackupResource implements Resource {
     static final int MOST_KEPT = 10_000;
 
     /** A backup first waits so long for the guest to freeze its file systems. */
     private static final Duration FREEZING = Duration.ofSeconds(4);
 
-    public static final ContentType LINES =
-            MediaTypes.applicationWithFixedCharset("x-ndjson", HttpCharsets.UTF_8).toContentType();
-
-    private final Admin admin;
+    private final ClusterReader reader;
+    private final Backups backups;
     private final Carrier carrier;
-    private final Clock clock;
+
     private final Function<VmName, CompletionStage<Present>> vms;
 
-    /**
-     * @param vms finds a VM, or fails with the problem that there is none
-     */
-    public BackupResource(
-            Admin admin,
-            Duration patience,
-            Clock clock,
-            Function<VmName, CompletionStage<Present>> vms) {
-        this.admin = admin;
-        this.carrier = new Carrier(patience.plus(FREEZING));
-        this.clock = clock;
-        this.vms = vms;
+    public BackupResource(ApiContext api, Backups backups) {
+        this.reader = api.reader();
+        this.backups = backups;
+        this.carrier = new Carrier(api.limits().patience().plus(FREEZING));
+
+        this.vms = VmResource.finder(api);
     }
 
-    public CompletionStage<HttpResponse> begin(String name, HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.onNamed("backUpVm", this::begin);
+    }
+
+    private CompletionStage<HttpResponse> begin(String name, HttpRequest request) {
         var query = Query.of(request, "to", "keep", "series", "acceptMount");
         mustBeForAllVms(Caller.of(request));
         int keep = (int) query.number("keep", 1, MOST_KEPT).orElse(0);
@@ -68,14 +65,10 @@ public final class BackupResource {
         return vms.apply(vm)
                 .thenCompose(there ->
                         carrier.within(
-                                admin.backUp(
+                                backups.start(
                                         there,
                                         BackupOrders.of(
-                                                admin,
-                                                there.vm().spec(),
-                                                to,
-                                                keep,
-                                                clock.instant()),
+                                                reader, there.vm().spec(), to, keep, Instant.now()),
                                         options)))
                 .thenApply(begun ->
                         Carrier.done(
@@ -86,9 +79,7 @@ public final class BackupResource {
                                                 Carrier.sentence(refused.message())
                                                         + " No backup was created.",
                                                 "For the requirements, see docs/backup.md.")))
-                .thenApply(news ->
-                        HttpResponse.create()
-                                .withEntity(HttpEntities.createChunked(LINES, news.listening())));
+                .thenApply(Answers::progress);
     }
 
     private static String series(Query query) {

@@ -1,22 +1,24 @@
 package dev.belay.feature.backup;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.Outcome;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
+import dev.belay.admin.ServerQueries;
 import dev.belay.backup.BackupWriter;
 import dev.belay.cluster.BackupHistory;
-import dev.belay.decision.Decision.Reason;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.CompleteCopies;
 import dev.belay.decision.vm.state.VmState;
+import dev.belay.entity.Reply;
+import dev.belay.feature.vm.VmQueries;
+import dev.belay.http.Json;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
-import dev.belay.qemu.host.StepNews;
-import dev.belay.qemu.host.StoredJson;
 import dev.belay.server.GuestStreams;
 import dev.belay.server.ServerDesk;
 import dev.belay.server.ServerNode;
@@ -27,8 +29,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
-import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -36,38 +36,29 @@ import org.apache.pekko.util.ByteString;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Starts a backup on the first server that can make it, and records the result in the journal.
- *
- * @param tooOld tells why the cluster cannot use what came with a version yet
- */
+/** Starts a backup on the first server that can make it, and records the result in the journal. */
 public record BackupStarter(
-        Admin admin,
+        ClusterReader reader,
+        EntityRequests entities,
+        ServerQueries servers,
         BackupHistory history,
-        IntFunction<Optional<String>> tooOld,
-        Sender servers,
-        ActorSystem<?> system) {
+        ActorSystem<?> system)
+        implements Backups {
     private static final Logger LOG = LoggerFactory.getLogger(BackupStarter.class);
 
     /** The cluster version that brought {@link BackupJob}. */
     private static final int JOBS_SINCE = 3;
 
-    /** Sends a server a request that opens a stream. */
-    public interface Sender {
-        CompletionStage<Outcome<GuestStreams>> ask(
-                ServerName server,
-                Function<ActorRef<ServerDesk.GuestOpened>, ServerNode.Message> request);
-    }
-
-    public CompletionStage<Outcome<GuestStreams>> start(
+    @Override
+    public CompletionStage<Reply<GuestStreams>> start(
             VmState.Present vm, BackupOrder order, BackupOptions options) {
         var spec = vm.vm().spec();
         boolean isStopped = vm instanceof VmState.Stopped;
-        boolean isUpdating = tooOld.apply(JOBS_SINCE).isPresent();
+        boolean isUpdating = reader.versionRefusal(JOBS_SINCE).isPresent();
         var copies = CompleteCopies.of(vm);
         var known = history.of(spec, order.folder(), options);
         var refusal =
-                tooOld.apply(isStopped ? JOBS_SINCE : DailyBackups.SINCE)
+                reader.versionRefusal(isStopped ? JOBS_SINCE : DailyBackups.SINCE)
                         .or(() -> BackupOrder.refusal(spec))
                         .or(() -> Optional.of(CompleteCopies.why(vm)).filter(_ -> copies.isEmpty()))
                         .or(() ->
@@ -75,8 +66,7 @@ public record BackupStarter(
                                                 "This node is still catching up on the cluster log. Try again in a moment")
                                         .filter(_ -> known.isEmpty()));
         if (refusal.isPresent()) {
-            return CompletableFuture.completedFuture(
-                    new Outcome.Refused<>(Reason.CONFLICT, refusal.get()));
+            return CompletableFuture.completedFuture(Reply.conflict(refusal.get()));
         }
         var jobs =
                 copies.stream()
@@ -85,24 +75,24 @@ public record BackupStarter(
         var begun =
                 isStopped
                         ? first(jobs)
-                        : new FileSystemFreeze(admin::open, system).around(vm, () -> first(jobs));
+                        : new FileSystemFreeze(new VmQueries(reader, servers)::open, system)
+                                .around(vm, () -> first(jobs));
         return isUpdating && order.keep() > 0
                 ? begun.thenApply(outcome ->
                         FileSystemFreeze.withWarning(outcome, BackupWriter.RETENTION_PAUSED))
                 : begun;
     }
 
-    private CompletionStage<Outcome<GuestStreams>> first(List<BackupJob> jobs) {
+    private CompletionStage<Reply<GuestStreams>> first(List<BackupJob> jobs) {
         return first(jobs, new LinkedHashMap<>());
     }
 
     /** Tries the copies in turn; {@code refusals} collects the servers for each reason. */
-    private CompletionStage<Outcome<GuestStreams>> first(
+    private CompletionStage<Reply<GuestStreams>> first(
             List<BackupJob> jobs, Map<String, String> refusals) {
         if (jobs.isEmpty()) {
             return CompletableFuture.completedFuture(
-                    new Outcome.Refused<>(
-                            Reason.CONFLICT,
+                    Reply.conflict(
                             refusals.entrySet().stream()
                                     .map(refusal ->
                                             "On %s: %s"
@@ -113,20 +103,19 @@ public record BackupStarter(
                                     .collect(Collectors.joining(". "))));
         }
         var job = jobs.getFirst();
-        return servers.ask(job.disks().server(), replyTo -> request(job, replyTo))
+        return send(job)
                 .exceptionally(_ ->
-                        new Outcome.Refused<>(
-                                Reason.CONFLICT,
+                        Reply.conflict(
                                 "the request timed out; check that the server is up and the backup storage is responding"))
                 .thenCompose(answer ->
                         switch (answer) {
-                            case Outcome.Done<GuestStreams>(var steps) ->
+                            case Reply.Done<GuestStreams>(var steps) ->
                                     CompletableFuture.completedFuture(
                                             job.history().isPresent()
-                                                    ? new Outcome.Done<>(
+                                                    ? new Reply.Done<>(
                                                             recorded(job.disks().vm(), steps))
                                                     : answer);
-                            case Outcome.Refused<GuestStreams>(_, var why) -> {
+                            case Reply.Refused<GuestStreams>(_, var why) -> {
                                 refusals.merge(
                                         why,
                                         job.disks().server().value(),
@@ -134,6 +123,14 @@ public record BackupStarter(
                                 yield first(jobs.subList(1, jobs.size()), refusals);
                             }
                         });
+    }
+
+    private CompletionStage<Reply<GuestStreams>> send(BackupJob job) {
+        var server = job.disks().server();
+        return servers.reachable().contains(server)
+                ? servers.open(server, replyTo -> request(job, replyTo))
+                : CompletableFuture.completedFuture(
+                        Reply.conflict("the server is unreachable; bring it back online"));
     }
 
     private static ServerNode.Message request(
@@ -158,7 +155,7 @@ public record BackupStarter(
                         .mapAsync(
                                 1,
                                 line -> {
-                                    var step = StoredJson.MAPPER.readTree(line.utf8String());
+                                    var step = Json.MAPPER.readTree(line.utf8String());
                                     if (!step.path("done").asBoolean()) {
                                         return CompletableFuture.completedFuture(line);
                                     }
@@ -172,7 +169,8 @@ public record BackupStarter(
                                                             .valueStream()
                                                             .map(JsonNode::asText)
                                                             .toList());
-                                    return admin.request(
+                                    return entities.request(
+                                                    Singletons.BACKUPS,
                                                     new BackupPlanInput.RecordBackup(vm, backup),
                                                     Optional.empty())
                                             .handle((_, failure) ->
@@ -186,12 +184,13 @@ public record BackupStarter(
 
     private static ByteString unrecorded(StoredBackup backup, Throwable failure) {
         LOG.warn("backup {} may not be recorded in the cluster log", backup.folder(), failure);
-        return ByteString.fromArray(
-                StepNews.line(
-                        Map.of(
-                                "done",
-                                false,
-                                "warning",
-                                "the backup is complete, but the cluster may not have recorded it, so the next backup may not detect a missing mount")));
+        return ByteString.fromString(
+                Json.text(
+                                Map.of(
+                                        "done",
+                                        false,
+                                        "warning",
+                                        "the backup is complete, but the cluster may not have recorded it, so the next backup may not detect a missing mount"))
+                        + "\n");
     }
 }

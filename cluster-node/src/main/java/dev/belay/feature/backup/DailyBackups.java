@@ -1,13 +1,14 @@
 package dev.belay.feature.backup;
 
-import dev.belay.admin.Admin;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.BackupPlanInput.TellBackup;
 import dev.belay.decision.backup.CompleteCopies;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.VmName;
-import dev.belay.os.PeriodicTask;
 import java.time.Clock;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
@@ -20,18 +21,18 @@ import org.slf4j.LoggerFactory;
  * Makes the backups that are due, one at a time, while this node leads the journal. When it leads
  * no more it breaks its backup off, because the next leader begins that anew.
  */
-public final class DailyBackups implements AutoCloseable {
+public final class DailyBackups {
     /** The cluster version from which on nodes know plans of backups. */
     public static final int SINCE = 2;
 
     private static final Logger LOG = LoggerFactory.getLogger(DailyBackups.class);
 
-    private final Admin admin;
+    private final ClusterReader reader;
+    private final EntityRequests entities;
+    private final Backups backups;
     private final BooleanSupplier leads;
     private final ActorSystem<?> system;
     private final Clock clock;
-    private final PeriodicTask looks =
-            new PeriodicTask("daily-backups", "run scheduled backups", this::look);
 
     /**
      * What came of the last backup, until this node has read that in the journal. Before that the
@@ -39,29 +40,28 @@ public final class DailyBackups implements AutoCloseable {
      */
     private Optional<TellBackup> untold = Optional.empty();
 
-    public DailyBackups(Admin admin, BooleanSupplier leads, ActorSystem<?> system, Clock clock) {
-        this.admin = admin;
+    public DailyBackups(
+            ClusterReader reader,
+            EntityRequests entities,
+            Backups backups,
+            BooleanSupplier leads,
+            ActorSystem<?> system,
+            Clock clock) {
+        this.reader = reader;
+        this.entities = entities;
+        this.backups = backups;
         this.leads = leads;
         this.system = system;
         this.clock = clock;
     }
 
-    public void start() {
-        looks.start();
-    }
-
-    @Override
-    public void close() {
-        looks.close();
-    }
-
     void look() throws InterruptedException {
-        var plans = admin.backupPlans();
+        var plans = reader.state(Singletons.BACKUPS);
         untold = untold.filter(news -> news.isNewTo(plans));
         if (untold.isEmpty()
                 && !plans.all().isEmpty()
                 && leads.getAsBoolean()
-                && admin.isCurrent()) {
+                && reader.isCurrent()) {
             var turn = plans.turn(clock.instant(), vm -> whole(vm).isPresent());
             if (turn.isPresent()) {
                 untold = make(turn.get());
@@ -73,7 +73,7 @@ public final class DailyBackups implements AutoCloseable {
     }
 
     private Optional<Present> whole(VmName name) {
-        return admin.vms().stream()
+        return reader.vms().stream()
                 .filter(vm ->
                         vm.vm().spec().name().equals(name) && !CompleteCopies.of(vm).isEmpty())
                 .findFirst();
@@ -88,21 +88,27 @@ public final class DailyBackups implements AutoCloseable {
         var daily = plan.daily();
         var began = clock.instant();
         var order =
-                BackupOrders.of(admin, vm.get().vm().spec(), daily.folder(), daily.keep(), began);
+                BackupOrders.of(reader, vm.get().vm().spec(), daily.folder(), daily.keep(), began);
         LOG.info("starting daily backup of {} to {}", plan.vm(), order.folder());
         return new BackupMonitor(system, clock, began, () -> isWanted(plan))
-                .follow(admin.backUp(vm.get(), order, BackupOptions.DAILY))
+                .follow(backups.start(vm.get(), order, BackupOptions.DAILY))
                 .map(tried -> new TellBackup(plan.vm(), plan.since(), tried));
     }
 
     private boolean isWanted(BackupPlan plan) {
         return leads.getAsBoolean()
-                && admin.backupPlans().of(plan.vm()).filter(plan::isSameWish).isPresent();
+                && reader.state(Singletons.BACKUPS)
+                        .of(plan.vm())
+                        .filter(plan::isSameWish)
+                        .isPresent();
     }
 
     private void tell(TellBackup news) throws InterruptedException {
         try {
-            var _ = admin.request(news, Optional.empty()).toCompletableFuture().get();
+            var _ =
+                    entities.request(Singletons.BACKUPS, news, Optional.empty())
+                            .toCompletableFuture()
+                            .get();
         } catch (ExecutionException e) {
             LOG.info("cannot record the backup result for {}: {}", news.vm(), e.toString());
         }

@@ -1,9 +1,8 @@
 package dev.belay.feature.backup;
 
-import dev.belay.admin.Admin.Outcome;
-import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.qemu.host.StepNews;
+import dev.belay.entity.Reply;
+import dev.belay.http.Json;
 import dev.belay.replica.GuestDoor;
 import dev.belay.server.GuestStreams;
 import java.time.Duration;
@@ -29,7 +28,7 @@ import org.apache.pekko.util.ByteString;
  * @param doors opens one of a guest's doors
  */
 record FileSystemFreeze(
-        BiFunction<VmState.Present, GuestDoor, CompletionStage<Outcome<GuestStreams>>> doors,
+        BiFunction<VmState.Present, GuestDoor, CompletionStage<Reply<GuestStreams>>> doors,
         ActorSystem<?> system) {
     /** The guest's server gives up then, too. */
     private static final Duration BEGINS_WITHIN = Duration.ofSeconds(4);
@@ -44,8 +43,8 @@ record FileSystemFreeze(
     /**
      * @param backup returns when its moment is taken
      */
-    CompletionStage<Outcome<GuestStreams>> around(
-            VmState.Present vm, Supplier<CompletionStage<Outcome<GuestStreams>>> backup) {
+    CompletionStage<Reply<GuestStreams>> around(
+            VmState.Present vm, Supplier<CompletionStage<Reply<GuestStreams>>> backup) {
         if (!vm.vm().spec().guestAgent()) {
             return backup.get();
         }
@@ -56,20 +55,18 @@ record FileSystemFreeze(
                 .toCompletableFuture()
                 .copy()
                 .orTimeout(BEGINS_WITHIN.toMillis(), TimeUnit.MILLISECONDS)
-                .exceptionally(_ ->
-                        new Outcome.Refused<>(
-                                Reason.CONFLICT, "the guest agent did not respond in time"))
+                .exceptionally(_ -> Reply.conflict("the guest agent did not respond in time"))
                 .thenCompose(opened ->
                         switch (opened) {
-                            case Outcome.Done<GuestStreams>(var files) -> during(files, backup);
-                            case Outcome.Refused<GuestStreams>(_, var why) ->
+                            case Reply.Done<GuestStreams>(var files) -> during(files, backup);
+                            case Reply.Refused<GuestStreams>(_, var why) ->
                                     warned(backup.get(), why);
                         });
     }
 
     /** The guest's server thaws them as soon as nobody listens any more, and after some seconds. */
-    private CompletionStage<Outcome<GuestStreams>> during(
-            GuestStreams files, Supplier<CompletionStage<Outcome<GuestStreams>>> backup) {
+    private CompletionStage<Reply<GuestStreams>> during(
+            GuestStreams files, Supplier<CompletionStage<Reply<GuestStreams>>> backup) {
         var both =
                 files.listening()
                         .viaMat(KillSwitches.single(), Keep.right())
@@ -84,12 +81,12 @@ record FileSystemFreeze(
                 .whenComplete((_, _) -> held.end().shutdown());
     }
 
-    private static CompletionStage<Outcome<GuestStreams>> warned(
-            CompletionStage<Outcome<GuestStreams>> begins, String why) {
+    private static CompletionStage<Reply<GuestStreams>> warned(
+            CompletionStage<Reply<GuestStreams>> begins, String why) {
         return begins.thenApply(begun -> warned(begun, why));
     }
 
-    private static Outcome<GuestStreams> warned(Outcome<GuestStreams> begun, String why) {
+    private static Reply<GuestStreams> warned(Reply<GuestStreams> begun, String why) {
         return withWarning(
                 begun,
                 "the guest's file systems were not frozen, so the backup is only crash-consistent: "
@@ -97,13 +94,14 @@ record FileSystemFreeze(
     }
 
     /** Puts a warning before the backup's other lines. */
-    static Outcome<GuestStreams> withWarning(Outcome<GuestStreams> begun, String warning) {
-        if (!(begun instanceof Outcome.Done<GuestStreams>(var news))) {
+    static Reply<GuestStreams> withWarning(Reply<GuestStreams> begun, String warning) {
+        if (!(begun instanceof Reply.Done<GuestStreams>(var news))) {
             return begun;
         }
 
-        var line = ByteString.fromArray(StepNews.line(Map.of("done", false, "warning", warning)));
-        return new Outcome.Done<>(
+        var line =
+                ByteString.fromString(Json.text(Map.of("done", false, "warning", warning)) + "\n");
+        return new Reply.Done<>(
                 new GuestStreams(Source.single(line).concat(news.fromGuest()), news.toGuest()));
     }
 }

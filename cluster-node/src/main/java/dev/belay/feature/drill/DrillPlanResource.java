@@ -1,20 +1,25 @@
 package dev.belay.feature.drill;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.Outcome;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
 import dev.belay.decision.drill.plan.DrillPlanInput;
+import dev.belay.entity.Reply;
 import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.Query;
 import dev.belay.http.RequestBody;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
+import dev.belay.input.Amounts;
 import dev.belay.model.ServerName;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -26,12 +31,11 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /drills}: those that Belay begins by itself, and how the last ones went. */
-public final class DrillPlanResource {
+public final class DrillPlanResource implements Resource {
     private static final String PATH = "/api/v1/drills";
-    public static final String TIME = "([01]?[0-9]|2[0-3]):[0-5][0-9]";
-    public static final int MOST_ZONE = 60;
 
-    private final Admin admin;
+    private final ClusterReader reader;
+    private final EntityRequests entities;
     private final Carrier carrier;
 
     /**
@@ -68,21 +72,29 @@ public final class DrillPlanResource {
     public record PastDrill(
             ServerName server, Instant at, DrillPlan.Course course, String result) {}
 
-    public DrillPlanResource(Admin admin, Duration patience) {
-        this.admin = admin;
-        this.carrier = new Carrier(patience);
+    public DrillPlanResource(ApiContext api) {
+        this.reader = api.reader();
+        this.entities = api.entities();
+        this.carrier = api.carrier();
     }
 
-    public CompletionStage<HttpResponse> show(HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("showDrills", this::show);
+        routes.on("planDrills", this::plan);
+        routes.on("endDrills", this::end);
+    }
+
+    private CompletionStage<HttpResponse> show(HttpRequest request) {
         Query.of(request);
         return CompletableFuture.completedFuture(
                 Answers.json(
                         200,
-                        DrillPlanView.of(admin.drillPlan(), Caller.of(request)),
-                        Answers.current(admin.isCurrent())));
+                        DrillPlanView.of(reader.state(Singletons.DRILLS), Caller.of(request)),
+                        Answers.current(reader.isCurrent())));
     }
 
-    public CompletionStage<HttpResponse> plan(HttpRequest request) {
+    private CompletionStage<HttpResponse> plan(HttpRequest request) {
         Query.of(request);
         var time =
                 RequestBody.read(
@@ -95,20 +107,20 @@ public final class DrillPlanResource {
                                             "at",
                                             fields.text(
                                                     "at",
-                                                    MOST_ZONE,
+                                                    Amounts.MOST_ZONE,
                                                     form,
-                                                    text -> text.matches(TIME)),
+                                                    text -> text.matches(Amounts.TIME_OF_DAY)),
                                             form);
                             return new TimeOfDay(
                                     at.isEmpty() ? 0 : Integer.parseInt(at.split(":", -1)[0]),
                                     at.isEmpty() ? 0 : Integer.parseInt(at.split(":", -1)[1]),
-                                    fields.text("zone", MOST_ZONE).orElse("UTC"),
+                                    fields.text("zone", Amounts.MOST_ZONE).orElse("UTC"),
                                     fields.flag("switchOff", false));
                         });
         return carry(request, "schedule monthly drills", Optional.of(time));
     }
 
-    public CompletionStage<HttpResponse> end(HttpRequest request) {
+    private CompletionStage<HttpResponse> end(HttpRequest request) {
         Query.of(request);
         return carry(request, "cancel monthly drills", Optional.empty());
     }
@@ -120,12 +132,12 @@ public final class DrillPlanResource {
         return carrier.carry(
                         new Carrier.Wish(
                                 what, PATH, "Retrying is safe: the request is idempotent", true),
-                        admin.request(wish, Optional.of(caller.asks(wish))),
+                        entities.request(Singletons.DRILLS, wish, Optional.of(caller.asks(wish))),
                         DrillPlanResource::refused)
                 .thenApply(plan -> Answers.json(200, DrillPlanView.of(plan, caller)));
     }
 
-    private static Problem refused(Outcome.Refused<DrillPlan> refused) {
+    private static Problem refused(Reply.Refused<DrillPlan> refused) {
         return new Problem(
                 refused.reason() == Reason.UNSUPPORTED ? Code.UNSUPPORTED : Code.CONFLICT,
                 Carrier.sentence(refused.message()),

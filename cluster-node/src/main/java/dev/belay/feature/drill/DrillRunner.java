@@ -1,14 +1,12 @@
 package dev.belay.feature.drill;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.Outcome;
+import dev.belay.admin.ClusterReader;
 import dev.belay.cluster.NodeDirectory;
-import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.drill.Drill;
 import dev.belay.decision.drill.DrillStart;
+import dev.belay.entity.Reply;
 import dev.belay.feature.status.ClusterObserver;
 import dev.belay.model.ServerName;
-import dev.belay.os.PeriodicTask;
 import dev.belay.server.DrillActor;
 import dev.belay.server.DrillActor.Consent;
 import java.time.Clock;
@@ -20,7 +18,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
-import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.slf4j.Logger;
@@ -30,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * Begins drills, and watches what becomes of them. If this node dies meanwhile, only the comparison
  * is lost: the cut ends by itself, and the journal has the failovers.
  */
-public final class DrillRunner implements AutoCloseable {
+public final class DrillRunner implements Drills {
     private static final Logger LOG = LoggerFactory.getLogger(DrillRunner.class);
 
     /** The cluster's first version whose servers can be cut off. */
@@ -47,15 +44,13 @@ public final class DrillRunner implements AutoCloseable {
         void tell(ServerName server, DrillActor.Message order);
     }
 
-    private final Admin admin;
+    private final ClusterReader reader;
     private final NodeDirectory directory;
     private final Servers servers;
     private final Predicate<ServerName> hasFenceAgent;
-    private final IntFunction<Optional<String>> isTooOld;
+
     private final Clock clock;
     private final Map<ServerName, Watched> last = new ConcurrentHashMap<>();
-    private final PeriodicTask looks = new PeriodicTask("drills", "monitor drills", this::look);
-    private boolean isWatching;
 
     /**
      * @param began by {@link System#nanoTime}
@@ -66,25 +61,22 @@ public final class DrillRunner implements AutoCloseable {
         }
     }
 
-    /**
-     * @param isTooOld tells why the cluster's version is below this one
-     */
     public DrillRunner(
-            Admin admin,
+            ClusterReader reader,
             NodeDirectory directory,
             Servers servers,
             Predicate<ServerName> hasFenceAgent,
-            IntFunction<Optional<String>> isTooOld,
             Clock clock) {
-        this.admin = admin;
+        this.reader = reader;
         this.directory = directory;
         this.servers = servers;
         this.hasFenceAgent = hasFenceAgent;
-        this.isTooOld = isTooOld;
+
         this.clock = clock;
     }
 
-    public Optional<Drill> last(ServerName server) {
+    @Override
+    public Optional<Drill> lastDrill(ServerName server) {
         return Optional.ofNullable(last.get(server)).map(Watched::drill);
     }
 
@@ -96,10 +88,8 @@ public final class DrillRunner implements AutoCloseable {
                 .toList();
     }
 
-    /**
-     * @param mayBeOff whether its fence agent may switch the server off for real
-     */
-    public CompletionStage<Outcome<Drill>> begin(ServerName server, boolean mayBeOff) {
+    @Override
+    public CompletionStage<Reply<Drill>> beginDrill(ServerName server, boolean mayBeOff) {
         var refusal = refusal(server, mayBeOff);
         CompletionStage<Optional<String>> agreed =
                 refusal.isPresent() ? CompletableFuture.completedFuture(refusal) : agreed(server);
@@ -107,8 +97,8 @@ public final class DrillRunner implements AutoCloseable {
                 // Something may have happened while they were asked.
                 .thenApply(no -> no.or(() -> refusal(server, mayBeOff)))
                 .thenApply(no ->
-                        no.<Outcome<Drill>>map(why -> new Outcome.Refused<>(Reason.CONFLICT, why))
-                                .orElseGet(() -> new Outcome.Done<>(cutOff(server))));
+                        no.<Reply<Drill>>map(why -> Reply.conflict(why))
+                                .orElseGet(() -> new Reply.Done<>(cutOff(server))));
     }
 
     /** Why this server cannot be cut off now, as far as this node knows; empty: it can. */
@@ -116,9 +106,9 @@ public final class DrillRunner implements AutoCloseable {
         return DrillStart.refusal(
                 server,
                 directory.self(),
-                isTooOld.apply(SINCE),
+                reader.versionRefusal(SINCE),
                 !mayBeOff && hasFenceAgent.test(server),
-                ClusterObserver.by(admin),
+                ClusterObserver.by(reader),
                 clock.instant());
     }
 
@@ -128,7 +118,7 @@ public final class DrillRunner implements AutoCloseable {
      */
     private CompletionStage<Optional<String>> agreed(ServerName server) {
         var agreed = consent(server, DrillActor.GetReady::new);
-        for (var other : admin.nodes()) {
+        for (var other : reader.nodes()) {
             if (other.role().equals("server")
                     && other.reachable()
                     && !other.name().equals(server)) {
@@ -150,7 +140,7 @@ public final class DrillRunner implements AutoCloseable {
     }
 
     private Drill cutOff(ServerName server) {
-        var seen = ClusterObserver.by(admin);
+        var seen = ClusterObserver.by(reader);
         var drill =
                 Drill.begin(
                         DrillStart.forecast(server, seen, clock.instant()),
@@ -159,18 +149,11 @@ public final class DrillRunner implements AutoCloseable {
         LOG.warn("drill started: isolating {}", server);
         servers.tell(server, new DrillActor.CutOff());
         last.put(server, new Watched(drill, System.nanoTime()));
-        watch();
+
         return drill;
     }
 
-    private synchronized void watch() {
-        if (!isWatching) {
-            isWatching = true;
-            looks.start();
-        }
-    }
-
-    private void look() {
+    void look() {
         last.replaceAll((server, watched) -> {
             if (watched.drill().stage().isOver()) {
                 return watched;
@@ -178,7 +161,7 @@ public final class DrillRunner implements AutoCloseable {
             var drill =
                     watched.drill()
                             .look(
-                                    ClusterObserver.by(admin),
+                                    ClusterObserver.by(reader),
                                     watched.isAfter(DrillActor.LENGTH),
                                     watched.isAfter(DrillActor.LENGTH.plus(BACK_WITHIN)));
             if (drill.stage() != watched.drill().stage()) {
@@ -186,11 +169,6 @@ public final class DrillRunner implements AutoCloseable {
             }
             return new Watched(drill, watched.began());
         });
-    }
-
-    @Override
-    public void close() {
-        looks.close();
     }
 
     public List<ServerName> inProgress() {

@@ -1,7 +1,8 @@
 package dev.belay.feature.drill;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.Outcome;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.drill.Drill;
 import dev.belay.decision.drill.DrillSchedule;
 import dev.belay.decision.drill.plan.DrillPlan;
@@ -9,9 +10,9 @@ import dev.belay.decision.drill.plan.DrillPlan.Course;
 import dev.belay.decision.drill.plan.DrillPlanInput;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedNode;
+import dev.belay.entity.Reply;
 import dev.belay.feature.status.ClusterObserver;
 import dev.belay.model.ServerName;
-import dev.belay.os.PeriodicTask;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -22,6 +23,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,34 +31,33 @@ import org.slf4j.LoggerFactory;
  * Looks each second whether a server's monthly drill is due and this node is the one to begin it.
  * And tells the journal what came of all drills that this node has watched.
  */
-public final class MonthlyDrills implements AutoCloseable {
+public final class MonthlyDrills {
     private static final Logger LOG = LoggerFactory.getLogger(MonthlyDrills.class);
     private static final Duration ANSWER = Duration.ofSeconds(20);
 
-    private final Admin admin;
+    private final ClusterReader reader;
+    private final EntityRequests entities;
+    private final BooleanSupplier isUpdating;
     private final ServerName self;
     private final DrillRunner drills;
     private final Clock clock;
-    private final PeriodicTask looks =
-            new PeriodicTask("monthly-drills", "start a scheduled drill", this::look);
 
     /** Of the thread only: when the newest drill began of which the journal knows the end. */
     private final Map<ServerName, Instant> told = new HashMap<>();
 
-    public MonthlyDrills(Admin admin, ServerName self, DrillRunner drills, Clock clock) {
-        this.admin = admin;
+    public MonthlyDrills(
+            ClusterReader reader,
+            EntityRequests entities,
+            BooleanSupplier isUpdating,
+            ServerName self,
+            DrillRunner drills,
+            Clock clock) {
+        this.reader = reader;
+        this.entities = entities;
+        this.isUpdating = isUpdating;
         this.self = self;
         this.drills = drills;
         this.clock = clock;
-    }
-
-    public void start() {
-        looks.start();
-    }
-
-    @Override
-    public void close() {
-        looks.close();
     }
 
     void look() throws InterruptedException {
@@ -65,23 +66,15 @@ public final class MonthlyDrills implements AutoCloseable {
                 told.put(drill.server(), drill.startedAt());
             }
         }
-        var plan = admin.drillPlan();
+        var plan = reader.state(Singletons.DRILLS);
         if (!plan.isTime(clock.instant())) {
             return;
         }
-        var seen = ClusterObserver.by(admin);
-        var turn = DrillSchedule.of(plan, seen, isUpdating(), self, clock.instant());
+        var seen = ClusterObserver.by(reader);
+        var turn = DrillSchedule.of(plan, seen, isUpdating.getAsBoolean(), self, clock.instant());
         if (turn.isPresent()) {
             begin(turn.get(), plan, seen);
         }
-    }
-
-    private boolean isUpdating() {
-        return admin.versions().nodes().stream()
-                        .flatMap(node -> node.build().stream())
-                        .distinct()
-                        .count()
-                > 1;
     }
 
     private void begin(ServerName server, DrillPlan plan, ObservedCluster seen)
@@ -99,8 +92,8 @@ public final class MonthlyDrills implements AutoCloseable {
         if (!isStored(new DrillPlanInput.BeginDrill(server, servers))) {
             return;
         }
-        var begun = answer(drills.begin(server, mayBeOff));
-        if (begun.isPresent() && begun.get() instanceof Outcome.Refused<Drill>(var _, var why)) {
+        var begun = answer(drills.beginDrill(server, mayBeOff));
+        if (begun.isPresent() && begun.get() instanceof Reply.Refused<Drill>(var _, var why)) {
             LOG.warn("scheduled drill on {} skipped: {}", server, why);
             var _ = isStored(new DrillPlanInput.TellDrill(server, Course.REFUSED, why));
         }
@@ -116,8 +109,8 @@ public final class MonthlyDrills implements AutoCloseable {
     }
 
     private boolean isStored(DrillPlanInput input) throws InterruptedException {
-        return answer(admin.request(input, Optional.empty()))
-                .filter(Outcome.Done.class::isInstance)
+        return answer(entities.request(Singletons.DRILLS, input, Optional.empty()))
+                .filter(Reply.Done.class::isInstance)
                 .isPresent();
     }
 

@@ -1,20 +1,24 @@
 package dev.belay.feature.encryption;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.NodeInfo;
-import dev.belay.admin.Admin.Outcome;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
+import dev.belay.admin.NodeInfo;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.encryption.Encryption;
 import dev.belay.decision.encryption.Encryption.NodeKey;
 import dev.belay.decision.encryption.EncryptionInput;
+import dev.belay.entity.Reply;
 import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
 import dev.belay.model.ServerName;
-import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -23,11 +27,12 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /cluster/encryption}: whether nodes speak encrypted to each other, and by which keys. */
-public final class EncryptionResource {
+public final class EncryptionResource implements Resource {
     private static final String PATH = "/api/v1/cluster/encryption";
     private static final String LOST_KEY = "lostKey";
 
-    private final Admin admin;
+    private final ClusterReader reader;
+    private final EntityRequests entities;
     private final Carrier carrier;
 
     /**
@@ -58,23 +63,35 @@ public final class EncryptionResource {
         }
     }
 
-    public EncryptionResource(Admin admin, Duration patience) {
-        this.admin = admin;
-        this.carrier = new Carrier(patience);
+    public EncryptionResource(ApiContext api) {
+        this.reader = api.reader();
+        this.entities = api.entities();
+        this.carrier = api.carrier();
     }
 
-    public CompletionStage<HttpResponse> show(HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("showEncryption", this::show);
+        routes.on("encrypt", this::begin);
+        routes.on("endEncryption", this::end);
+        routes.onNamed("renewKey", this::renew);
+    }
+
+    private CompletionStage<HttpResponse> show(HttpRequest request) {
         Query.of(request);
         return CompletableFuture.completedFuture(
-                Answers.json(200, view(admin.encryption()), Answers.current(admin.isCurrent())));
+                Answers.json(
+                        200,
+                        view(reader.state(Singletons.ENCRYPTION)),
+                        Answers.current(reader.isCurrent())));
     }
 
-    public CompletionStage<HttpResponse> begin(HttpRequest request) {
+    private CompletionStage<HttpResponse> begin(HttpRequest request) {
         Query.of(request);
         return carry(request, "enable encryption", new EncryptionInput.Choose(true));
     }
 
-    public CompletionStage<HttpResponse> end(HttpRequest request) {
+    private CompletionStage<HttpResponse> end(HttpRequest request) {
         return carry(
                 request,
                 "disable encryption",
@@ -85,11 +102,11 @@ public final class EncryptionResource {
     }
 
     /** Who is off would not know the new key, and not hear the node by it. */
-    public CompletionStage<HttpResponse> renew(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> renew(String name, HttpRequest request) {
         Query.of(request);
         var node = known(name);
         var away =
-                admin.nodes().stream()
+                reader.nodes().stream()
                         .filter(one -> !one.reachable())
                         .map(one -> one.name().value())
                         .toList();
@@ -104,7 +121,7 @@ public final class EncryptionResource {
     }
 
     private NodeInfo known(String name) {
-        return admin.nodes().stream()
+        return reader.nodes().stream()
                 .filter(one -> one.name().value().equals(name))
                 .findFirst()
                 .orElseThrow(() ->
@@ -132,7 +149,10 @@ public final class EncryptionResource {
         return carrier.carry(
                         new Carrier.Wish(
                                 what, PATH, "Retrying is safe: the request is idempotent", true),
-                        admin.request(wish, Optional.of(Caller.of(request).asks(wish))),
+                        entities.request(
+                                Singletons.ENCRYPTION,
+                                wish,
+                                Optional.of(Caller.of(request).asks(wish))),
                         EncryptionResource::refused)
                 .thenApply(after -> Answers.json(200, view(after)));
     }
@@ -141,12 +161,12 @@ public final class EncryptionResource {
         return new EncryptionView(
                 state.wanted(),
                 state.closed(),
-                admin.nodes().stream()
+                reader.nodes().stream()
                         .map(node -> NodeSpeech.of(node, state.of(node.name())))
                         .toList());
     }
 
-    private static Problem refused(Outcome.Refused<Encryption> refused) {
+    private static Problem refused(Reply.Refused<Encryption> refused) {
         return new Problem(
                 Code.CONFLICT, Carrier.sentence(refused.message()), "Nothing was changed.");
     }

@@ -1,17 +1,16 @@
 package dev.belay.feature.encryption;
 
+import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
-import dev.belay.decision.access.Asked;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.encryption.Encryption;
 import dev.belay.decision.encryption.EncryptionInput;
 import dev.belay.decision.membership.MemberList.Member;
-import dev.belay.entity.ClusterEntity;
-import dev.belay.entity.EncryptionEntity;
 import dev.belay.entity.Reply;
+import dev.belay.feature.NodeContext;
 import dev.belay.model.ServerName;
-import dev.belay.os.PeriodicTask;
 import dev.belay.persistence.raft.RaftJournal;
 import dev.belay.tunnel.Tunnel;
 import java.time.Duration;
@@ -19,13 +18,10 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Collectors;
-import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,35 +36,23 @@ public final class EncryptionSync {
     /** The cluster's version from which on its nodes understand this. */
     public static final int SINCE = 2;
 
-    private final ActorSystem<?> system;
+    private final EntityRequests entities;
     private final NodeDirectory directory;
     private final ClusterModel model;
     private final RaftJournal journal;
     private final Tunnel tunnel;
     private final RemovedPeers farewells = new RemovedPeers(); // Of the looks' thread only.
-    private final PeriodicTask looks;
 
-    public EncryptionSync(
-            ActorSystem<?> system,
-            NodeDirectory directory,
-            ClusterModel model,
-            RaftJournal journal,
-            Tunnel tunnel) {
-        this.system = system;
-        this.directory = directory;
-        this.model = model;
-        this.journal = journal;
+    public EncryptionSync(NodeContext node, Tunnel tunnel) {
+        this.entities = node.entities();
+        this.directory = node.settings().directory();
+        this.model = node.model();
+        this.journal = node.journal();
         this.tunnel = tunnel;
-        this.looks =
-                new PeriodicTask("encryption-keeper", "apply the encryption settings", this::look);
     }
 
-    public PeriodicTask looks() {
-        return looks;
-    }
-
-    private void look() throws InterruptedException {
-        var known = model.encryption();
+    void look() throws InterruptedException {
+        var known = model.state(Singletons.ENCRYPTION);
         var self = directory.self();
         var nodes = nodes(self);
         if (journal.version() < SINCE) {
@@ -101,7 +85,7 @@ public final class EncryptionSync {
 
     /** A node that was removed may still lead the journal, and has to reach who joined since. */
     private List<ServerName> nodes(ServerName self) {
-        var roster = model.roster();
+        var roster = model.state(Singletons.MEMBERS);
         return roster.isFounded() && roster.node(self).isEmpty()
                 ? roster.nodes().stream().map(Member::name).toList()
                 : directory.nodes().stream().map(Node::name).toList();
@@ -124,7 +108,7 @@ public final class EncryptionSync {
     private void say(EncryptionInput input) throws InterruptedException {
         try {
             var reply =
-                    ask(system, input, Optional.empty())
+                    entities.request(Singletons.ENCRYPTION, input, Optional.empty())
                             .toCompletableFuture()
                             .get(ANSWER.toMillis(), TimeUnit.MILLISECONDS);
             if (reply instanceof Reply.Refused<Encryption> refused) {
@@ -133,12 +117,5 @@ public final class EncryptionSync {
         } catch (ExecutionException | TimeoutException e) {
             LOG.debug("cannot publish this node's key yet: {}", e.toString());
         }
-    }
-
-    public static CompletionStage<Reply<Encryption>> ask(
-            ActorSystem<?> system, EncryptionInput input, Optional<Asked> by) {
-        return ClusterSharding.get(system)
-                .entityRefFor(ClusterEntity.KEY, EncryptionEntity.ID)
-                .ask(replyTo -> new EncryptionEntity.Say(input, by, replyTo), ANSWER);
     }
 }

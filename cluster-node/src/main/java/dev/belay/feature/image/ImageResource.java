@@ -1,40 +1,56 @@
 package dev.belay.feature.image;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.Outcome;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
+import dev.belay.admin.ServerQueries;
+import dev.belay.cluster.Singletons;
+import dev.belay.decision.access.Asked;
 import dev.belay.decision.image.ImageInput;
 import dev.belay.decision.image.ImageUsers;
 import dev.belay.decision.image.Images;
-import dev.belay.feature.backup.BackupResource;
+import dev.belay.entity.Reply;
 import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import java.time.Duration;
+import dev.belay.server.GuestStreams;
+import dev.belay.server.ServerDesk;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import org.apache.pekko.http.javadsl.model.HttpEntities;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /images}: what disks begin as and CD drives have, the same on all servers. */
-public final class ImageResource {
+public final class ImageResource implements Resource {
     private static final String PATH = "/api/v1/images";
     private static final String EXISTING = "List images: belay image list, or GET " + PATH;
 
-    private final Admin admin;
+    private final ClusterReader reader;
+    private final EntityRequests entities;
+    private final Importer importer;
     private final Carrier carrier;
+    private final ServerQueries servers;
+
+    /** Makes a cluster image from a file on this server. */
+    public interface Importer {
+        /** The stream reports progress; closing it cancels the import. */
+        CompletionStage<Reply<GuestStreams>> add(String name, String file, Asked by);
+    }
 
     /**
      * What the API shows of one.
@@ -60,22 +76,32 @@ public final class ImageResource {
      */
     public record LackingServer(ServerName server, String why) {}
 
-    public ImageResource(Admin admin, Duration patience) {
-        this.admin = admin;
-        this.carrier = new Carrier(patience);
+    public ImageResource(ApiContext api, Importer importer) {
+        this.reader = api.reader();
+        this.entities = api.entities();
+        this.importer = importer;
+        this.servers = api.servers();
+        this.carrier = api.carrier();
     }
 
-    public CompletionStage<HttpResponse> list(HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("listImages", this::list);
+        routes.onNamed("addImage", this::add);
+        routes.onNamed("removeImage", this::remove);
+    }
+
+    private CompletionStage<HttpResponse> list(HttpRequest request) {
         Query.of(request);
         var caller = Caller.of(request);
-        return carrier.within(admin.imageCopies())
+        return carrier.within(copies())
                 .thenApply(copies ->
                         Answers.json(
                                 200,
-                                admin.images().all().stream()
+                                reader.state(Singletons.IMAGES).all().stream()
                                         .map(image -> view(image, copies, caller::mayAskFor))
                                         .toList(),
-                                Answers.current(admin.isCurrent())));
+                                Answers.current(reader.isCurrent())));
     }
 
     private ImageView view(
@@ -95,7 +121,7 @@ public final class ImageResource {
                         .filter(server -> !why(copies, server, image).isEmpty())
                         .map(server -> new LackingServer(server, why(copies, server, image)))
                         .toList(),
-                ImageUsers.of(image, admin.vms()).stream().filter(isSeen).toList());
+                ImageUsers.of(image, reader.vms()).stream().filter(isSeen).toList());
     }
 
     private static String why(
@@ -104,7 +130,7 @@ public final class ImageResource {
                 .getOrDefault(image.reference(), "not transferred yet");
     }
 
-    public CompletionStage<HttpResponse> add(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> add(String name, HttpRequest request) {
         var file =
                 Query.of(request, "from")
                         .text("from")
@@ -123,7 +149,7 @@ public final class ImageResource {
         }
         var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
         return refuseIfThere(name)
-                .thenCompose(_ -> carrier.within(admin.addImage(name, file, by)))
+                .thenCompose(_ -> carrier.within(importer.add(name, file, by)))
                 .thenApply(begun ->
                         Carrier.done(
                                 begun,
@@ -133,19 +159,15 @@ public final class ImageResource {
                                                 Carrier.sentence(refused.message())
                                                         + " Nothing was changed.",
                                                 "Fix the problem and try again.")))
-                .thenApply(news ->
-                        HttpResponse.create()
-                                .withEntity(
-                                        HttpEntities.createChunked(
-                                                BackupResource.LINES, news.listening())));
+                .thenApply(Answers::progress);
     }
 
     /** An image that no server has any more can be brought back, with the same bytes. */
     private CompletionStage<Boolean> refuseIfThere(String name) {
-        var known = admin.images().find(name);
+        var known = reader.state(Singletons.IMAGES).find(name);
         return known.isEmpty()
                 ? CompletableFuture.completedFuture(false)
-                : carrier.within(admin.imageCopies())
+                : carrier.within(copies())
                         .thenApply(copies -> {
                             if (copies.keySet().stream()
                                     .anyMatch(
@@ -165,16 +187,16 @@ public final class ImageResource {
      * Somebody may just be making a VM of it, of which this node has not heard. Servers keep the
      * file for a while, and for as long as that VM names it.
      */
-    public CompletionStage<HttpResponse> remove(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> remove(String name, HttpRequest request) {
         Query.of(request);
-        if (!admin.isCurrent()) {
+        if (!reader.isCurrent()) {
             throw new ProblemException(
                     Code.NOT_READY,
                     "Cannot check whether the image is in use, because this node's VM list may be out of date. Nothing was changed.",
                     "Try again in a few seconds, or use another node.");
         }
-        var image = admin.images().find(name).orElseThrow(() -> notFound(name));
-        var users = ImageUsers.of(image, admin.vms());
+        var image = reader.state(Singletons.IMAGES).find(name).orElseThrow(() -> notFound(name));
+        var users = ImageUsers.of(image, reader.vms());
         if (!users.isEmpty()) {
             throw inUse(name, users);
         }
@@ -186,7 +208,7 @@ public final class ImageResource {
                                 PATH,
                                 "Retrying is safe: if the image was removed, the retry fails with 'image-not-found'",
                                 true),
-                        admin.request(wish, by.asks(wish)),
+                        entities.request(Singletons.IMAGES, wish, Optional.of(by.asks(wish))),
                         refused -> refused(name, refused))
                 .thenCompose(_ -> removed(image, by));
     }
@@ -194,7 +216,7 @@ public final class ImageResource {
     /** Takes the removal back if another node has made a VM of the image meanwhile. */
     private CompletionStage<HttpResponse> removed(ClusterImage image, Caller by) {
         var name = image.name();
-        var users = ImageUsers.of(image, admin.vms());
+        var users = ImageUsers.of(image, reader.vms());
         if (users.isEmpty()) {
             return CompletableFuture.completedFuture(Answers.json(200, Map.of("name", name)));
         }
@@ -205,7 +227,7 @@ public final class ImageResource {
                                 PATH,
                                 "Retrying is safe: the image is kept as long as a VM uses it",
                                 true),
-                        admin.request(wish, by.asks(wish)),
+                        entities.request(Singletons.IMAGES, wish, Optional.of(by.asks(wish))),
                         refused -> refused(name, refused))
                 .thenCompose(_ -> CompletableFuture.failedFuture(inUse(name, users)));
     }
@@ -223,7 +245,7 @@ public final class ImageResource {
                 "Eject the image (belay vm eject), or delete the VMs that use it. A mirrored disk no longer needs its image once it holds data: replace image with sizeMiB in the specification (belay vm change -f).");
     }
 
-    private static Problem refused(String name, Outcome.Refused<Images> refused) {
+    private static Problem refused(String name, Reply.Refused<Images> refused) {
         return switch (refused.reason()) {
             case NOT_FOUND -> notFound(name).problem();
             case EXISTS, CONFLICT, UNSUPPORTED ->
@@ -239,5 +261,18 @@ public final class ImageResource {
                 Code.IMAGE_NOT_FOUND,
                 "Image '%s' not found. Nothing was changed.".formatted(Query.shown(name)),
                 EXISTING);
+    }
+
+    /** Returns what each server that answers lacks of the images. */
+    private CompletionStage<Map<ServerName, Map<String, String>>> copies() {
+        return reader.versionRefusal(ImageFeature.SINCE).isPresent()
+                ? CompletableFuture.completedFuture(Map.of())
+                : servers.askAll(ServerDesk.ListImages::new)
+                        .thenApply(answers ->
+                                answers.entrySet().stream()
+                                        .collect(
+                                                Collectors.toMap(
+                                                        Map.Entry::getKey,
+                                                        answer -> answer.getValue().lacking())));
     }
 }

@@ -1,27 +1,22 @@
 package dev.belay.feature.image;
 
-import dev.belay.cluster.ClusterModel;
-import dev.belay.cluster.NodeDirectory;
-import dev.belay.cluster.NodeDirectory.Node;
+import dev.belay.cluster.Singletons;
+import dev.belay.entity.Reply;
+import dev.belay.feature.NodeContext;
 import dev.belay.model.ClusterImage;
-import dev.belay.node.Wiring;
-import dev.belay.os.PeriodicTask;
 import dev.belay.replica.ImageStore;
 import dev.belay.server.GuestStreams;
 import dev.belay.server.ServerDesk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
-import org.apache.pekko.actor.typed.ActorRef;
-import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.javadsl.AskPattern;
 import org.apache.pekko.stream.javadsl.StreamConverters;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,43 +32,23 @@ public final class ImageSync {
     /** A server that dies says nothing more. */
     private static final Duration LONGEST_SILENCE = Duration.ofSeconds(20);
 
-    private final ActorSystem<?> system;
-    private final NodeDirectory directory;
-    private final ClusterModel model;
-    private final Wiring wiring;
+    private final NodeContext node;
     private final ImageStore store;
-    private final BooleanSupplier knowsAll;
-    private String told = ""; // Of the thread only.
+    private String told = ""; // Only the task's thread uses this.
 
-    /**
-     * @param knowsAll whether this node has read the journal: before, it would take all images for
-     *     unneeded
-     */
-    public ImageSync(
-            ActorSystem<?> system,
-            NodeDirectory directory,
-            ClusterModel model,
-            Wiring wiring,
-            ImageStore store,
-            BooleanSupplier knowsAll) {
-        this.system = system;
-        this.directory = directory;
-        this.model = model;
-        this.wiring = wiring;
+    ImageSync(NodeContext node, ImageStore store) {
+        this.node = node;
         this.store = store;
-        this.knowsAll = knowsAll;
     }
 
-    public PeriodicTask looks() {
-        return new PeriodicTask("images", "sync images", this::look);
-    }
-
-    private void look() throws InterruptedException {
-        if (!knowsAll.getAsBoolean()) {
+    void look() throws InterruptedException {
+        // Before it has read the cluster log, this node would take all images for unneeded.
+        if (!node.isCaughtUp().getAsBoolean()) {
             return;
         }
         try {
-            for (var image : store.keep(model.images().all(), this::named)) {
+            for (var image :
+                    store.keep(node.reader().state(Singletons.IMAGES).all(), this::named)) {
                 fetch(image);
             }
         } catch (IOException e) {
@@ -82,32 +57,33 @@ public final class ImageSync {
     }
 
     private Set<String> named() {
-        return model.vms().values().stream()
+        return node.reader().vms().stream()
                 .flatMap(vm -> vm.vm().spec().files())
                 .collect(Collectors.toSet());
     }
 
     /** From whichever server has it and time for it, not all from the same. */
     private void fetch(ClusterImage image) throws InterruptedException {
-        var others =
-                directory.servers().stream()
-                        .filter(node -> !node.name().equals(directory.self()))
-                        .filter(node -> model.isReachable(node.name()))
-                        .collect(Collectors.toList());
+        var others = new ArrayList<>(node.servers().reachable());
+        others.remove(node.settings().self().name());
         Collections.shuffle(others);
-        for (var node : others) {
+        for (var server : others) {
             try {
-                var answer = ask(node, image);
-                if (answer.refusal().isEmpty()) {
-                    take(image, GuestStreams.of(answer, system));
+                var answer =
+                        node.servers()
+                                .open(server, replyTo -> new ServerDesk.OpenImage(image, replyTo))
+                                .toCompletableFuture()
+                                .get(ANSWER.toMillis(), TimeUnit.MILLISECONDS);
+                if (answer instanceof Reply.Done<GuestStreams>(var bytes)) {
+                    take(image, bytes);
                     return;
                 }
             } catch (ExecutionException | TimeoutException e) {
-                LOG.debug("{} did not send image {}", node.name(), image.name(), e);
+                LOG.debug("{} did not send image {}", server, image.name(), e);
             } catch (IOException | RuntimeException e) {
                 tell(
                         "cannot fetch image %s from %s, will retry: %s"
-                                .formatted(image.name(), node.name(), e));
+                                .formatted(image.name(), server, e));
             }
         }
     }
@@ -120,21 +96,10 @@ public final class ImageSync {
         }
     }
 
-    private ServerDesk.GuestOpened ask(Node node, ClusterImage image)
-            throws InterruptedException, ExecutionException, TimeoutException {
-        return AskPattern.ask(
-                        wiring.server(node),
-                        (ActorRef<ServerDesk.GuestOpened> replyTo) ->
-                                new ServerDesk.OpenImage(image, replyTo),
-                        ANSWER,
-                        system.scheduler())
-                .toCompletableFuture()
-                .get(ANSWER.toMillis(), TimeUnit.MILLISECONDS);
-    }
-
     private void take(ClusterImage image, GuestStreams from) throws IOException {
         try (var bytes =
-                from.listening().runWith(StreamConverters.asInputStream(LONGEST_SILENCE), system)) {
+                from.listening()
+                        .runWith(StreamConverters.asInputStream(LONGEST_SILENCE), node.system())) {
             store.take(image, bytes);
         }
     }

@@ -1,6 +1,5 @@
 package dev.belay.feature.membership;
 
-import dev.belay.admin.Admin;
 import dev.belay.http.Answers;
 import dev.belay.http.Bodies;
 import dev.belay.http.Faults;
@@ -11,7 +10,6 @@ import dev.belay.http.ProblemException;
 import dev.belay.http.RequestRate;
 import dev.belay.tls.SelfSignedCertificate;
 import java.time.Duration;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -54,12 +52,9 @@ public final class JoinPort {
             ActorSystem<?> system,
             String address,
             int port,
-            Admin admin,
+            MembershipResource members,
             SelfSignedCertificate certificate) {
-        var desk =
-                new JoinPort(
-                        new MembershipResource(admin, Limits.DEFAULT.patience(), Optional.empty()),
-                        SystemMaterializer.get(system).materializer());
+        var desk = new JoinPort(members, SystemMaterializer.get(system).materializer());
         return Http.get(system)
                 .newServerAt(address, port)
                 .withSettings(HttpServer.settings(system))

@@ -1,7 +1,10 @@
 package dev.belay.feature.membership;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.Outcome;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
+import dev.belay.admin.NodeInfo;
+import dev.belay.cluster.Singletons;
+import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.encryption.Encryption;
 import dev.belay.decision.encryption.EncryptionEvent;
@@ -11,8 +14,10 @@ import dev.belay.decision.membership.MemberList;
 import dev.belay.decision.membership.MemberList.Member;
 import dev.belay.decision.membership.MembershipInput;
 import dev.belay.decision.membership.MembershipLife;
+import dev.belay.entity.Reply;
 import dev.belay.feature.access.Secrets;
 import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
 import dev.belay.http.Problem;
@@ -20,27 +25,31 @@ import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
 import dev.belay.http.RequestBody;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
 import dev.belay.input.Fields;
 import dev.belay.model.ServerName;
 import dev.belay.tls.Fingerprint;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** Nodes join and leave: tokens and removals for operators, and the join itself. */
-public final class MembershipResource {
+public final class MembershipResource implements Resource {
     private static final int MOST_NAME = 60;
     private static final int MOST_ADDRESS = 255;
     private static final int MOST_KEY = 60;
     private static final int MOST_TOKEN = 60;
 
-    private final Admin admin;
+    private final ClusterReader reader;
+    private final EntityRequests entities;
+    private final Members members;
     private final Carrier carrier;
     private final Optional<Fingerprint> certificate;
 
@@ -94,18 +103,32 @@ public final class MembershipResource {
         }
     }
 
+    /**
+     * What the cluster log says about the members.
+     *
+     * @param isStored false if the configuration lists them instead
+     * @param removalRefusal why a node cannot leave yet
+     */
+    public record Members(
+            boolean isStored, Function<ServerName, Optional<String>> removalRefusal) {}
+
     private record Newcomer(MembershipInput.Enter wish, Optional<EncryptionInput.Admit> key) {}
 
-    /**
-     * @param certificate that of this node's port for machines that join; empty: not known here
-     */
-    public MembershipResource(Admin admin, Duration patience, Optional<Fingerprint> certificate) {
-        this.admin = admin;
-        this.certificate = certificate;
-        this.carrier = new Carrier(patience);
+    public MembershipResource(ApiContext api, Members members) {
+        this.reader = api.reader();
+        this.entities = api.entities();
+        this.members = members;
+        this.certificate = api.endpoint().joinPort();
+        this.carrier = api.carrier();
     }
 
-    public CompletionStage<HttpResponse> invite(HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("inviteServer", this::invite);
+        routes.onNamed("removeServer", this::remove);
+    }
+
+    private CompletionStage<HttpResponse> invite(HttpRequest request) {
         Query.of(request);
         var token = Secrets.joinToken();
         return carry(
@@ -123,20 +146,20 @@ public final class MembershipResource {
     }
 
     private String ownAddress() {
-        return admin.nodes().stream()
-                .filter(node -> node.name().equals(admin.readiness().node()))
-                .map(Admin.NodeInfo::address)
+        return reader.nodes().stream()
+                .filter(node -> node.name().equals(reader.readiness().node()))
+                .map(NodeInfo::address)
                 .findFirst()
                 .orElse("");
     }
 
-    public CompletionStage<HttpResponse> remove(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> remove(String name, HttpRequest request) {
         Query.of(request);
         var node = name(name);
         return carry(
                         Optional.of(Caller.of(request)),
                         "remove node " + node,
-                        new MembershipInput.Remove(node, admin.staysFor(node)),
+                        new MembershipInput.Remove(node, members.removalRefusal().apply(node)),
                         "Retrying is safe: removing a node twice has no further effect")
                 .thenApply(roster ->
                         Answers.json(
@@ -179,7 +202,7 @@ public final class MembershipResource {
     /** The new node gets its answer when its key is told: the others know by that whom to hear. */
     private CompletionStage<HttpResponse> join(
             MembershipInput.Enter wish, Optional<EncryptionInput.Admit> key) {
-        var encryption = admin.encryption();
+        var encryption = reader.state(Singletons.ENCRYPTION);
         if (encryption.wanted() && key.isEmpty()) {
             throw new ProblemException(
                     Code.CONFLICT,
@@ -192,7 +215,7 @@ public final class MembershipResource {
         if (!isKnown) {
             told.ifPresent(half -> mustBeHeard(encryption, half));
         }
-        var leaving = wish.insteadOf().flatMap(admin::staysFor);
+        var leaving = wish.insteadOf().flatMap(members.removalRefusal());
         return carry(
                         Optional.empty(),
                         "join node %s from %s".formatted(wish.name(), wish.address()),
@@ -223,7 +246,8 @@ public final class MembershipResource {
         if (key.isEmpty()) {
             // The new node will read all that ever was, and must not follow what is over.
             return CompletableFuture.completedFuture(
-                    Optional.of(admin.encryption()).filter(past -> past.changes() > 0));
+                    Optional.of(reader.state(Singletons.ENCRYPTION))
+                            .filter(past -> past.changes() > 0));
         }
         return carrier.carry(
                         new Carrier.Wish(
@@ -231,7 +255,7 @@ public final class MembershipResource {
                                 "/api/v1/cluster/encryption",
                                 "Retrying is safe: the same token and name give the same result",
                                 true),
-                        admin.request(key.get(), Optional.empty()),
+                        entities.request(Singletons.ENCRYPTION, key.get(), Optional.empty()),
                         refused ->
                                 new Problem(
                                         Code.CONFLICT,
@@ -265,11 +289,16 @@ public final class MembershipResource {
             Optional<Caller> caller, String what, MembershipInput wish, String repeat) {
         return carrier.carry(
                 new Carrier.Wish(what, "/api/v1/servers", repeat, true),
-                admin.request(wish, caller.map(it -> it.asks(wish))),
+                members.isStored()
+                        ? entities.request(
+                                Singletons.MEMBERS, wish, caller.map(it -> it.asks(wish)))
+                        : CompletableFuture.completedFuture(
+                                new Reply.Refused<>(
+                                        Reason.UNSUPPORTED, MembershipLife.IN_CONFIGURATION)),
                 MembershipResource::refused);
     }
 
-    private static Problem refused(Outcome.Refused<MemberList> refused) {
+    private static Problem refused(Reply.Refused<MemberList> refused) {
         return new Problem(
                 switch (refused.reason()) {
                     case NOT_FOUND -> Code.SERVER_NOT_FOUND;

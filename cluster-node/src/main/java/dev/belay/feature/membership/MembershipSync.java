@@ -1,15 +1,16 @@
 package dev.belay.feature.membership;
 
+import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.ClusterVersion;
+import dev.belay.cluster.Singletons;
 import dev.belay.config.NodeSettings;
 import dev.belay.config.SavedMembers;
 import dev.belay.decision.membership.MemberList;
 import dev.belay.decision.membership.MemberList.Member;
 import dev.belay.decision.membership.MembershipInput;
 import dev.belay.entity.Reply;
-import dev.belay.entity.RosterEntity;
-import dev.belay.os.PeriodicTask;
+import dev.belay.feature.NodeContext;
 import dev.belay.persistence.raft.RaftJournal;
 import java.io.IOException;
 import java.time.Duration;
@@ -17,8 +18,6 @@ import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,13 +35,13 @@ public final class MembershipSync {
     private static final Logger LOG = LoggerFactory.getLogger(MembershipSync.class);
     private static final Duration ANSWER = Duration.ofSeconds(3);
 
-    private final ActorSystem<?> system;
+    private final EntityRequests entities;
     private final NodeSettings settings;
     private final ClusterModel model;
     private final RaftJournal journal;
     private final Runnable startAnew;
     private final Runnable leave;
-    private final PeriodicTask looks;
+
     private SavedMembers copy; // Of the looks' thread only.
 
     /** How many nodes shall vote, until the list has it; 0: this node has nothing to say. */
@@ -56,32 +55,19 @@ public final class MembershipSync {
      * @param startAnew ends this process at once, to start again with another vote
      * @param leave ends this process for good: the node is no longer in the cluster
      */
-    public MembershipSync(
-            ActorSystem<?> system,
-            NodeSettings settings,
-            SavedMembers copy,
-            ClusterModel model,
-            RaftJournal journal,
-            Runnable startAnew,
-            Runnable leave) {
-        this.system = system;
-        this.settings = settings;
+    public MembershipSync(NodeContext node, SavedMembers copy, Runnable startAnew, Runnable leave) {
+        this.entities = node.entities();
+        this.settings = node.settings();
         this.copy = copy;
         this.voters = settings.number("cluster.voters");
-        this.model = model;
-        this.journal = journal;
+        this.model = node.model();
+        this.journal = node.journal();
         this.startAnew = startAnew;
         this.leave = leave;
-        this.looks = new PeriodicTask("roster-keeper", "track cluster membership", this::look);
     }
 
-    /** What it does each second. */
-    public PeriodicTask looks() {
-        return looks;
-    }
-
-    private void look() throws InterruptedException {
-        var roster = model.roster();
+    void look() throws InterruptedException {
+        var roster = model.state(Singletons.MEMBERS);
         if (copy.founds() && !roster.isFounded()) {
             found();
         }
@@ -145,13 +131,7 @@ public final class MembershipSync {
     private boolean isTaken(MembershipInput input) throws InterruptedException {
         try {
             var reply =
-                    ClusterSharding.get(system)
-                            .entityRefFor(RosterEntity.KEY, RosterEntity.ID)
-                            .<Reply<MemberList>>ask(
-                                    replyTo ->
-                                            new RosterEntity.Petition(
-                                                    input, Optional.empty(), replyTo),
-                                    ANSWER)
+                    entities.request(Singletons.MEMBERS, input, Optional.empty())
                             .toCompletableFuture()
                             .get(ANSWER.toMillis(), TimeUnit.MILLISECONDS);
             return reply instanceof Reply.Done;

@@ -1,10 +1,9 @@
 package dev.belay.feature.membership;
 
 import dev.belay.cluster.ClusterModel;
+import dev.belay.cluster.Singletons;
 import dev.belay.config.HostAddress;
 import dev.belay.decision.membership.MemberList.Member;
-import dev.belay.entity.RosterEntity;
-import dev.belay.os.PeriodicTask;
 import dev.belay.persistence.raft.RaftJournal;
 import java.time.Duration;
 import java.util.concurrent.ExecutionException;
@@ -23,7 +22,6 @@ public final class VoterReconciler {
     private final ClusterModel model;
     private final RaftJournal journal;
     private final int port;
-    private final PeriodicTask looks;
 
     /**
      * @param port that of all voters' Raft peers
@@ -32,17 +30,11 @@ public final class VoterReconciler {
         this.model = model;
         this.journal = journal;
         this.port = port;
-        this.looks = new PeriodicTask("voter-keeper", "update the voting nodes", this::look);
     }
 
-    /** What it does each second. */
-    public PeriodicTask looks() {
-        return looks;
-    }
-
-    private void look() throws InterruptedException {
-        long read = model.newest(RosterEntity.PERSISTENCE_ID);
-        var roster = model.roster();
+    void look() throws InterruptedException {
+        long read = model.newest(Singletons.MEMBERS.persistenceId());
+        var roster = model.state(Singletons.MEMBERS);
         if (!journal.isLeader() || !roster.isFounded()) {
             return;
         }
@@ -62,7 +54,7 @@ public final class VoterReconciler {
         try {
             // This node's copy may lag, and voters must not be those of an old list.
             long newest =
-                    journal.highest(RosterEntity.PERSISTENCE_ID)
+                    journal.highest(Singletons.MEMBERS.persistenceId())
                             .toCompletableFuture()
                             .get(STEP.toMillis(), TimeUnit.MILLISECONDS);
             if (newest == read) {

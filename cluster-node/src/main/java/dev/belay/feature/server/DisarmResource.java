@@ -1,17 +1,21 @@
 package dev.belay.feature.server;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.Outcome;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterLife;
 import dev.belay.decision.cluster.ClusterState;
+import dev.belay.entity.Reply;
 import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.Query;
 import dev.belay.http.RequestBody;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -21,24 +25,34 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /disarm} and {@code /arm}: automatic moves, off for a while and on again. */
-public final class DisarmResource {
+public final class DisarmResource implements Resource {
     private static final int MOST_REASON = 200;
     private static final int MOST_BY = 60;
 
-    private final Admin admin;
+    private final ClusterReader reader;
+    private final EntityRequests entities;
     private final Carrier carrier;
 
-    public DisarmResource(Admin admin, Duration patience) {
-        this.admin = admin;
-        this.carrier = new Carrier(patience);
+    public DisarmResource(ApiContext api) {
+        this.reader = api.reader();
+        this.entities = api.entities();
+        this.carrier = api.carrier();
     }
 
-    public CompletionStage<HttpResponse> show(HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("showDisarming", this::show);
+        routes.on("disarm", this::disarm);
+        routes.on("arm", this::arm);
+    }
+
+    private CompletionStage<HttpResponse> show(HttpRequest request) {
         Query.of(request);
-        return CompletableFuture.completedFuture(Answers.json(200, DisarmView.of(admin.cluster())));
+        return CompletableFuture.completedFuture(
+                Answers.json(200, DisarmView.of(reader.cluster())));
     }
 
-    public CompletionStage<HttpResponse> disarm(HttpRequest request) {
+    private CompletionStage<HttpResponse> disarm(HttpRequest request) {
         Query.of(request);
         var wish =
                 RequestBody.read(
@@ -65,7 +79,7 @@ public final class DisarmResource {
                 "Retrying is safe: each request restarts the timer");
     }
 
-    public CompletionStage<HttpResponse> arm(HttpRequest request) {
+    private CompletionStage<HttpResponse> arm(HttpRequest request) {
         Query.of(request);
         return carry(
                 Caller.of(request),
@@ -78,12 +92,12 @@ public final class DisarmResource {
             Caller caller, String what, ClusterInput.Request wish, String repeat) {
         return carrier.carry(
                         new Carrier.Wish(what, "/api/v1/disarm", repeat, true),
-                        admin.request(wish, caller.asks(wish)),
+                        entities.request(wish, caller.asks(wish)),
                         DisarmResource::refused)
                 .thenApply(state -> Answers.json(200, DisarmView.of(state)));
     }
 
-    private static Problem refused(Outcome.Refused<ClusterState> refused) {
+    private static Problem refused(Reply.Refused<ClusterState> refused) {
         return new Problem(
                 Code.UNSUPPORTED,
                 Carrier.sentence(refused.message()),

@@ -1,7 +1,7 @@
 package dev.belay.feature.server;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.NodeInfo;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.NodeInfo;
 import dev.belay.decision.server.ServerState.Known;
 import dev.belay.decision.vm.words.Departure;
 import dev.belay.http.Caller;
@@ -24,18 +24,18 @@ public record MaintenanceView(
         List<Departure> remaining,
         List<VmName> unprotected) {
 
-    static Optional<MaintenanceView> of(NodeInfo node, Admin admin) {
+    static Optional<MaintenanceView> of(NodeInfo node, ClusterReader reader) {
         return node.server()
                 .flatMap(state ->
                         state instanceof Known known ? Optional.of(known) : Optional.empty())
-                .flatMap(server -> of(server, admin));
+                .flatMap(server -> of(server, reader));
     }
 
-    private static Optional<MaintenanceView> of(Known server, Admin admin) {
+    private static Optional<MaintenanceView> of(Known server, ClusterReader reader) {
         return server.maintenance()
                 .map(now -> {
-                    var vms = admin.vms();
-                    var remaining = Departure.of(server, now, vms, admin.view());
+                    var vms = reader.vms();
+                    var remaining = Departure.of(server, now, vms, reader.view());
                     return new MaintenanceView(
                             now.since(),
                             now.restartVms(),

@@ -1,6 +1,6 @@
 package dev.belay.feature.server;
 
-import dev.belay.admin.Admin.NodeInfo;
+import dev.belay.admin.NodeInfo;
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Qemu;

@@ -1,9 +1,12 @@
 package dev.belay.feature.status;
 
-import dev.belay.admin.Admin;
+import dev.belay.admin.ClusterReader;
 import dev.belay.http.Admitted;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Json;
 import dev.belay.http.Query;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -22,7 +25,7 @@ import org.apache.pekko.util.ByteString;
  * stream repeats itself, as a browser hides comments from its page, which could not tell a quiet
  * cluster from a cut wire.
  */
-public final class ChangesResource extends AllDirectives {
+public final class ChangesResource extends AllDirectives implements Resource {
     /** Nobody sees more pictures in a second than this leaves. */
     private static final Duration PACE = Duration.ofMillis(250);
 
@@ -36,13 +39,18 @@ public final class ChangesResource extends AllDirectives {
                             HttpEntities.createChunked(
                                     MediaTypes.TEXT_EVENT_STREAM.toContentType(), events));
 
-    private final Admin admin;
+    private final ClusterReader reader;
 
-    public ChangesResource(Admin admin) {
-        this.admin = admin;
+    public ChangesResource(ApiContext api) {
+        this.reader = api.reader();
     }
 
-    public Route stream(HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.onStream("followChanges", this::stream);
+    }
+
+    private Route stream(HttpRequest request) {
         Query.of(request);
         return completeOK(
                 Source.tick(Duration.ZERO, PACE, PACE)
@@ -60,8 +68,8 @@ public final class ChangesResource extends AllDirectives {
                 .formatted(
                         Json.text(
                                 Map.of(
-                                        "changes", admin.changes(),
-                                        "current", admin.isCurrent())));
+                                        "changes", reader.changes(),
+                                        "current", reader.isCurrent())));
     }
 
     /** What one page heard last. */

@@ -1,7 +1,8 @@
 package dev.belay.feature.status;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.NodeInfo;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.NodeInfo;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.Disarming;
 import dev.belay.decision.drill.plan.DrillPlan;
@@ -26,19 +27,21 @@ public final class ClusterObserver {
     private ClusterObserver() {}
 
     /** All of it, for Belay itself. */
-    public static ObservedCluster by(Admin admin) {
-        return by(admin, Caller.ROOT);
+    public static ObservedCluster by(ClusterReader reader) {
+        return by(reader, Caller.ROOT);
     }
 
     /**
      * @param caller who may ask for some VMs only, and then sees no others
      */
-    static ObservedCluster by(Admin admin, Caller caller) {
-        var view = seen(admin.view(), caller);
-        var nodes = admin.nodes();
+    static ObservedCluster by(ClusterReader reader, Caller caller) {
+        var view = seen(reader.view(), caller);
+        var nodes = reader.nodes();
         return new ObservedCluster(
                 view,
-                admin.vms().stream().filter(vm -> caller.mayAskFor(vm.vm().spec().name())).toList(),
+                reader.vms().stream()
+                        .filter(vm -> caller.mayAskFor(vm.vm().spec().name()))
+                        .toList(),
                 nodes.stream()
                         .sorted(Comparator.comparing(node -> node.name().value()))
                         .map(node ->
@@ -47,29 +50,27 @@ public final class ClusterObserver {
                                         view.disarming(),
                                         // What came of a drill may name any VM.
                                         caller.may().isForAllVms()
-                                                ? admin.drillPlan()
+                                                ? reader.state(Singletons.DRILLS)
                                                 : DrillPlan.NEW))
                         .toList(),
-                admin.isCurrent(),
-                admin.backupPlans().all().stream()
+                reader.isCurrent(),
+                reader.state(Singletons.BACKUPS).all().stream()
                         .filter(plan ->
                                 caller.mayAskFor(plan.vm()) && plan.needsSomebody(Instant.now()))
                         .toList(),
-                caller.may().isForAllVms() ? notices(admin, nodes) : List.of());
+                caller.may().isForAllVms() ? notices(reader, nodes) : List.of());
     }
 
-    private static List<Concern> notices(Admin admin, List<NodeInfo> nodes) {
+    private static List<Concern> notices(ClusterReader reader, List<NodeInfo> nodes) {
         // An old and a new leader may report the same failing heartbeat.
         var byId = new TreeMap<String, Concern>();
         Stream.concat(
-                        admin.expiringTokens().stream(),
+                        reader.notices().stream(),
                         nodes.stream()
-                                .flatMap(node -> admin.report(node.name()).stream())
+                                .flatMap(node -> reader.report(node.name()).stream())
                                 .flatMap(report -> report.problems().stream()))
                 .forEach(concern -> byId.putIfAbsent(concern.id(), concern));
-        admin.drillsInProgress().stream()
-                .map(Concern::drillInProgress)
-                .forEach(concern -> byId.put(concern.id(), concern));
+
         return List.copyOf(byId.values());
     }
 

@@ -8,6 +8,8 @@ import dev.belay.http.Answers;
 import dev.belay.http.Caller;
 import dev.belay.http.Limits;
 import dev.belay.http.Query;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletionStage;
@@ -28,7 +30,7 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
 /** {@code /events}: the journal's global order, in pages and as a stream. */
-public final class EventResource extends AllDirectives {
+public final class EventResource extends AllDirectives implements Resource {
     private static final int MOST = 1000;
     private static final int USUAL = 100;
     private static final ContentType TYPE = MediaTypes.TEXT_EVENT_STREAM.toContentType();
@@ -50,7 +52,13 @@ public final class EventResource extends AllDirectives {
      */
     private record Page(List<EventView> events, long next) {}
 
-    public CompletionStage<HttpResponse> page(HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("listEvents", this::page);
+        routes.onStream("streamEvents", this::stream);
+    }
+
+    private CompletionStage<HttpResponse> page(HttpRequest request) {
         var query = Query.of(request, "from", "max", "name", "by");
         var about = about(query, Caller.of(request));
         var from = query.number("from", 1, Long.MAX_VALUE - 1).orElse(1);
@@ -69,7 +77,7 @@ public final class EventResource extends AllDirectives {
                 });
     }
 
-    public Route stream(HttpRequest request) {
+    private Route stream(HttpRequest request) {
         var query = Query.of(request, "from", "name", "by");
         // A browser that reconnects repeats the query and adds the header: the header is newer.
         var from =

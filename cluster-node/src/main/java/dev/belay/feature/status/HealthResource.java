@@ -1,14 +1,18 @@
 package dev.belay.feature.status;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.admin.Admin;
+import dev.belay.admin.ClusterReader;
 import dev.belay.decision.cluster.Disarming;
+import dev.belay.http.Admitted;
 import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Json;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -17,22 +21,31 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /health}: live says that this process answers, ready that it can do its work. */
-public final class HealthResource {
-    private final Admin admin;
+public final class HealthResource implements Resource {
+    private final ClusterReader reader;
 
-    public HealthResource(Admin admin) {
-        this.admin = admin;
+    public HealthResource(ApiContext api) {
+        this.reader = api.reader();
     }
 
-    public CompletionStage<HttpResponse> live(HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("live", this::live);
+        routes.on("ready", this::ready);
+    }
+
+    private CompletionStage<HttpResponse> live(HttpRequest request) {
         Query.of(request);
         return CompletableFuture.completedFuture(Answers.json(200, Map.of("live", true)));
     }
 
-    public CompletionStage<HttpResponse> ready(HttpRequest request) {
+    private CompletionStage<HttpResponse> ready(HttpRequest request) {
+        if (!Admitted.isIn(request)) {
+            return isReady(request);
+        }
         Query.of(request);
-        var readiness = admin.readiness();
-        var disarming = admin.cluster().disarming().map(Disarming::inWords);
+        var readiness = reader.readiness();
+        var disarming = reader.cluster().disarming().map(Disarming::inWords);
         if (readiness.ready()) {
             var body = Json.MAPPER.<ObjectNode>valueToTree(readiness);
             body.put("disarmed", disarming.orElse(null));
@@ -53,9 +66,9 @@ public final class HealthResource {
     }
 
     /** Answers a caller whom this node does not know, and tells nothing else about the cluster. */
-    public CompletionStage<HttpResponse> isReady(HttpRequest request) {
+    private CompletionStage<HttpResponse> isReady(HttpRequest request) {
         Query.of(request);
-        if (!admin.readiness().ready()) {
+        if (!reader.readiness().ready()) {
             throw new ProblemException(
                     Code.NOT_READY,
                     "This node is not ready.",

@@ -1,6 +1,7 @@
 package dev.belay.feature.status;
 
-import dev.belay.admin.Admin;
+import dev.belay.admin.ClusterReader;
+import dev.belay.cluster.DurationTally;
 import dev.belay.cluster.DurationTally.Counted;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.cluster.ClusterView.ServerView;
@@ -11,8 +12,11 @@ import dev.belay.decision.status.Status;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Query;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
 import dev.belay.model.VmName;
 import dev.belay.replica.LockstepFigures;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
@@ -41,6 +45,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -52,26 +57,45 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
  * the whole cluster. The latter only while it follows the others, so that an old figure never
  * contradicts a new one.
  */
-public final class MetricsResource {
+public final class MetricsResource implements Resource {
     private static final double BYTES_PER_MIB = 1024.0 * 1024;
 
-    private final Admin admin;
+    /**
+     * What this node measures itself.
+     *
+     * @param lockstep of each VM whose primary runs here
+     * @param leaseRenewals empty on a witness
+     */
+    public record Local(
+            Supplier<List<LockstepFigures>> lockstep,
+            Supplier<Optional<DurationTally.Counted>> leaseRenewals,
+            Supplier<DurationTally.Counted> journalAppends) {}
 
-    public MetricsResource(Admin admin) {
-        this.admin = admin;
+    private final ClusterReader reader;
+    private final Local local;
+
+    public MetricsResource(ApiContext api, Local local) {
+        this.reader = api.reader();
+        this.local = local;
     }
 
-    public CompletionStage<HttpResponse> show(HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("metrics", this::show);
+    }
+
+    private CompletionStage<HttpResponse> show(HttpRequest request) {
         Query.of(request);
         var caller = Caller.of(request);
         var all =
                 new ArrayList<>(
                         lockstep(
-                                admin.lockstepHere().stream()
+                                local.lockstep().get().stream()
                                         .filter(pair -> caller.mayAskFor(pair.vm()))
                                         .toList()));
         all.add(components());
-        admin.leaseRenewals()
+        local.leaseRenewals()
+                .get()
                 .ifPresent(renewals ->
                         all.add(
                                 histogram(
@@ -82,8 +106,8 @@ public final class MetricsResource {
                 histogram(
                         "belay_journal_append_seconds",
                         "Time taken to commit this node's writes to the cluster log.",
-                        admin.journalAppends()));
-        var seen = ClusterObserver.by(admin, caller);
+                        local.journalAppends().get()));
+        var seen = ClusterObserver.by(reader, caller);
         if (seen.isCurrent()) {
             var conditions = seen.conditions();
             all.addAll(vms(seen, conditions));
@@ -150,11 +174,11 @@ public final class MetricsResource {
 
     /** How the parts of this server are. */
     private MetricSnapshot components() {
-        var self = admin.readiness().node();
+        var self = reader.readiness().node();
         return gauge(
                 "belay_component_health",
                 "Health of a server component: 0 healthy, 1 unknown, 2 degraded, 3 failed.",
-                admin.nodes().stream()
+                reader.nodes().stream()
                         .filter(node -> node.name().equals(self))
                         .flatMap(node -> node.server().flatMap(ServerState::live).stream())
                         .flatMap(live -> live.components().stream())

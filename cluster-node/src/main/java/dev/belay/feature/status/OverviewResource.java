@@ -1,7 +1,7 @@
 package dev.belay.feature.status;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.NodeInfo;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.NodeReport;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.Condition;
@@ -13,13 +13,16 @@ import dev.belay.decision.status.WhatIf;
 import dev.belay.feature.status.OverviewView.NodeLine;
 import dev.belay.feature.status.OverviewView.VmLine;
 import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
 import dev.belay.input.Fields;
 import dev.belay.model.VmName;
-import java.time.Clock;
+import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -30,12 +33,11 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** The cluster at one glance: how it is, what to do, and what would follow if a node died. */
-public final class OverviewResource {
+public final class OverviewResource implements Resource {
     /** Forecasts for more servers than these take too long to be part of each overview. */
     private static final int MOST_FORECASTS = 8;
 
-    private final Admin admin;
-    private final Clock clock;
+    private final ClusterReader reader;
 
     /** However many pages are open, each change is summed up once. */
     private volatile Optional<Drawn> last = Optional.empty();
@@ -49,17 +51,23 @@ public final class OverviewResource {
             List<String> urls,
             OverviewView overview) {}
 
-    public OverviewResource(Admin admin, Clock clock) {
-        this.admin = admin;
-        this.clock = clock;
+    public OverviewResource(ApiContext api) {
+        this.reader = api.reader();
     }
 
-    public CompletionStage<HttpResponse> show(HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("showOverview", this::show);
+        routes.on("listConcerns", this::concerns);
+        routes.onNamed("forecastLoss", this::whatIf);
+    }
+
+    private CompletionStage<HttpResponse> show(HttpRequest request) {
         Query.of(request);
         var caller = Caller.of(request);
-        var whole = ClusterObserver.by(admin);
-        var seen = caller.may().isForAllVms() ? whole : ClusterObserver.by(admin, caller);
-        var urls = admin.nodes().stream().map(this::url).toList();
+        var whole = ClusterObserver.by(reader);
+        var seen = caller.may().isForAllVms() ? whole : ClusterObserver.by(reader, caller);
+        var urls = reader.nodes().stream().map(this::url).toList();
         var drawn =
                 last.filter(before ->
                                 before.whole().equals(whole)
@@ -71,15 +79,15 @@ public final class OverviewResource {
         return answer(seen, drawn.overview());
     }
 
-    public CompletionStage<HttpResponse> concerns(HttpRequest request) {
+    private CompletionStage<HttpResponse> concerns(HttpRequest request) {
         Query.of(request);
-        var seen = ClusterObserver.by(admin, Caller.of(request));
+        var seen = ClusterObserver.by(reader, Caller.of(request));
         return answer(seen, Status.of(seen));
     }
 
-    public CompletionStage<HttpResponse> whatIf(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> whatIf(String name, HttpRequest request) {
         Query.of(request);
-        var seen = ClusterObserver.by(admin);
+        var seen = ClusterObserver.by(reader);
         var node =
                 seen.nodes().stream()
                         .filter(one -> one.name().value().equals(name))
@@ -93,14 +101,8 @@ public final class OverviewResource {
         return answer(seen, dies(node, seen).only(Caller.of(request)::mayAskFor));
     }
 
-    /** Sends a test to everybody whom this node would alert. */
-    public CompletionStage<HttpResponse> testAlerts(HttpRequest request) {
-        Query.of(request);
-        return admin.testAlerts().thenApply(tried -> Answers.json(200, tried));
-    }
-
     private Forecast dies(ObservedNode node, ObservedCluster seen) {
-        return WhatIf.dies(node, seen, clock.instant());
+        return WhatIf.dies(node, seen, Instant.now());
     }
 
     private static CompletionStage<HttpResponse> answer(ObservedCluster seen, Object value) {
@@ -112,7 +114,7 @@ public final class OverviewResource {
             ObservedCluster whole, ObservedCluster seen, Predicate<VmName> theirs) {
         var conditions = seen.conditions();
         return new OverviewView(
-                admin.readiness().node(),
+                reader.readiness().node(),
                 Status.of(seen, conditions),
                 lines(whole, theirs),
                 seen.vms().stream()
@@ -128,7 +130,7 @@ public final class OverviewResource {
     private List<NodeLine> lines(ObservedCluster seen, Predicate<VmName> theirs) {
         boolean few =
                 seen.nodes().stream().filter(ObservedNode::isServer).count() <= MOST_FORECASTS;
-        return admin.nodes().stream()
+        return reader.nodes().stream()
                 .sorted(Comparator.comparing(node -> node.name().value()))
                 .map(node -> line(node, few ? forecast(node, seen, theirs) : Optional.empty()))
                 .toList();
@@ -158,7 +160,7 @@ public final class OverviewResource {
 
     private String url(NodeInfo node) {
         return node.api().isEmpty()
-                ? admin.report(node.name()).map(NodeReport::console).orElse("")
+                ? reader.report(node.name()).map(NodeReport::console).orElse("")
                 : node.api();
     }
 }

@@ -2,7 +2,7 @@ package dev.belay.feature.upgrade;
 
 import dev.belay.cluster.QemuBuilds;
 import dev.belay.installed.InstalledVersions;
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.PeriodicTask;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.function.IntSupplier;
@@ -22,15 +22,14 @@ public final class OldVersionCleanup {
      * @param clusterVersion a version that does not speak it is nothing to go back to
      * @param qemus those of this server, or of a node without VMs
      */
-    public static void keepDeleting(
+    static PeriodicTask task(
             InstalledVersions installed, IntSupplier clusterVersion, QemuBuilds qemus) {
-        Thread.ofVirtual()
-                .name("old-versions")
-                .start(() -> {
-                    while (Waiting.millis(PAUSE.toMillis())) {
-                        delete(installed, clusterVersion.getAsInt(), qemus);
-                    }
-                });
+        return new PeriodicTask(
+                "old-versions",
+                "delete old Belay versions",
+                PAUSE,
+                () -> PAUSE,
+                () -> delete(installed, clusterVersion.getAsInt(), qemus));
     }
 
     private static void delete(InstalledVersions installed, int clusterVersion, QemuBuilds qemus) {

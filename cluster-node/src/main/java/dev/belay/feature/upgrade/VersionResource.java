@@ -1,38 +1,52 @@
 package dev.belay.feature.upgrade;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.Outcome;
+import dev.belay.admin.ClusterReader;
+import dev.belay.entity.Reply;
 import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Carrier;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.Query;
-import java.time.Duration;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /cluster/version}: which versions the cluster and its nodes have. */
-public final class VersionResource {
-    private final Admin admin;
+public final class VersionResource implements Resource {
+    private final ClusterReader reader;
+    private final Upgrade upgrade;
+    private final Supplier<Optional<String>> clusterId;
     private final Carrier carrier;
 
-    public VersionResource(Admin admin, Duration patience) {
-        this.admin = admin;
-        this.carrier = new Carrier(patience);
+    public VersionResource(ApiContext api, Upgrade upgrade, Supplier<Optional<String>> clusterId) {
+        this.reader = api.reader();
+        this.upgrade = upgrade;
+        this.clusterId = clusterId;
+        this.carrier = api.carrier();
     }
 
-    public CompletionStage<HttpResponse> show(HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("showVersions", this::show);
+        routes.on("finishUpdate", this::finish);
+    }
+
+    private CompletionStage<HttpResponse> show(HttpRequest request) {
         Query.of(request);
         return CompletableFuture.completedFuture(
                 Answers.json(
                         200,
-                        VersionView.of(admin.versions(), admin.clusterId()),
-                        Answers.current(admin.isCurrent())));
+                        VersionView.of(upgrade.versions(), clusterId.get()),
+                        Answers.current(reader.isCurrent())));
     }
 
-    public CompletionStage<HttpResponse> finish(HttpRequest request) {
+    private CompletionStage<HttpResponse> finish(HttpRequest request) {
         Query.of(request);
         return carrier.carry(
                         new Carrier.Wish(
@@ -40,13 +54,13 @@ public final class VersionResource {
                                 "/api/v1/cluster/version",
                                 "Retrying is safe: finishing an update twice has no further effect",
                                 true),
-                        admin.finishUpdate(),
+                        upgrade.finish(),
                         VersionResource::refused)
                 .thenApply(
-                        versions -> Answers.json(200, VersionView.of(versions, admin.clusterId())));
+                        versions -> Answers.json(200, VersionView.of(versions, clusterId.get())));
     }
 
-    private static Problem refused(Outcome.Refused<Versions> refused) {
+    private static Problem refused(Reply.Refused<Versions> refused) {
         return new Problem(
                 Code.CONFLICT,
                 Carrier.sentence(refused.message()),

@@ -1,20 +1,23 @@
 package dev.belay.feature.vm;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.NodeInfo;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
+import dev.belay.admin.NodeInfo;
 import dev.belay.decision.Past;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
 import dev.belay.input.Fields;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.replica.DiskFile;
-import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -26,15 +29,19 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /disks}: the files of mirrored disks on all servers, also of VMs that were deleted. */
-public final class DiskResource {
+public final class DiskResource implements Resource {
     private static final String LOOK = "List disk files: belay vm disks, or GET /api/v1/disks.";
 
-    private final Admin admin;
+    private final ClusterReader reader;
+    private final EntityRequests entities;
+    private final VmQueries queries;
     private final Carrier carrier;
 
-    public DiskResource(Admin admin, Duration patience) {
-        this.admin = admin;
-        this.carrier = new Carrier(patience);
+    public DiskResource(ApiContext api) {
+        this.reader = api.reader();
+        this.entities = api.entities();
+        this.queries = new VmQueries(api.reader(), api.servers());
+        this.carrier = api.carrier();
     }
 
     /**
@@ -42,7 +49,13 @@ public final class DiskResource {
      */
     public record Listed(List<DiskFileView> disks, List<ServerName> silent) {}
 
-    public CompletionStage<HttpResponse> list(HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.on("listDisks", this::list);
+        routes.on("removeDisk", this::remove);
+    }
+
+    private CompletionStage<HttpResponse> list(HttpRequest request) {
         Query.of(request);
         var caller = Caller.of(request);
         return files().thenCompose(files ->
@@ -81,7 +94,7 @@ public final class DiskResource {
                     if (!view.free()) {
                         throw refusal(view.explanation());
                     }
-                    return carrier.within(admin.remove(server, file))
+                    return carrier.within(queries.remove(server, file))
                             .thenApply(refused -> {
                                 refused.ifPresent(why -> {
                                     throw refusal(why);
@@ -92,11 +105,11 @@ public final class DiskResource {
     }
 
     private CompletionStage<Map<ServerName, List<DiskFile>>> files() {
-        return carrier.within(admin.diskFiles());
+        return carrier.within(queries.diskFiles());
     }
 
     private DiskFileView view(ServerName server, DiskFile file, Optional<VmState> state) {
-        return admin.vms().stream()
+        return reader.vms().stream()
                 .map(VmState.Present::vm)
                 .filter(vm -> isLegacyOf(vm.past(), file))
                 .findFirst()
@@ -130,7 +143,7 @@ public final class DiskResource {
     }
 
     private List<ServerName> silent(Map<ServerName, List<DiskFile>> files) {
-        return admin.nodes().stream()
+        return reader.nodes().stream()
                 .filter(node -> node.role().equals("server"))
                 .map(NodeInfo::name)
                 .filter(name -> !files.containsKey(name))
@@ -158,10 +171,10 @@ public final class DiskResource {
      * needs.
      */
     private CompletionStage<Optional<VmState>> state(VmName vm) {
-        return carrier.within(admin.show(vm))
-                .thenApply(shown -> Optional.of(shown).filter(Admin.Shown::current))
+        return carrier.within(entities.show(vm))
+                .thenApply(shown -> Optional.of(shown).filter(EntityRequests.Shown::current))
                 .exceptionally(_ -> Optional.empty())
-                .thenApply(shown -> shown.map(Admin.Shown::state));
+                .thenApply(shown -> shown.map(EntityRequests.Shown::state));
     }
 
     private static String required(Query query, String name) {

@@ -1,17 +1,18 @@
 package dev.belay.feature.vm;
 
-import dev.belay.admin.Admin;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.http.Admitted;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Carrier;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
 import dev.belay.model.VmName;
 import dev.belay.replica.GuestDoor;
 import dev.belay.server.GuestStreams;
-import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.NotUsed;
@@ -32,33 +33,37 @@ import org.apache.pekko.util.ByteString;
 /**
  * A guest's screen and console: what people use before it has a network, or when that is broken.
  */
-public final class GuestResource {
+public final class GuestResource implements Resource {
     /** What viewers in browsers call a stream of bytes, if they call it anything. */
     private static final String PROTOCOL = "binary";
 
-    private final Admin admin;
+    private final VmQueries queries;
     private final Carrier carrier;
     private final Function<VmName, CompletionStage<Present>> vms;
 
-    /**
-     * @param vms finds a VM, or fails with the problem that there is none
-     */
-    public GuestResource(
-            Admin admin, Duration patience, Function<VmName, CompletionStage<Present>> vms) {
-        this.admin = admin;
-        this.carrier = new Carrier(patience);
-        this.vms = vms;
+    public GuestResource(ApiContext api) {
+        this.queries = new VmQueries(api.reader(), api.servers());
+        this.carrier = api.carrier();
+        this.vms = VmResource.finder(api);
     }
 
-    public CompletionStage<HttpResponse> screen(String vm, HttpRequest request) {
+    @Override
+    public void register(RouteTable routes) {
+        routes.onNamed("talkToScreen", this::screen);
+        routes.onNamed("talkToConsole", this::console);
+        routes.onNamed("takeScreenshot", this::screenshot);
+        routes.onNamed("showAddresses", this::addresses);
+    }
+
+    private CompletionStage<HttpResponse> screen(String vm, HttpRequest request) {
         return talk(vm, GuestDoor.SCREEN, request);
     }
 
-    public CompletionStage<HttpResponse> console(String vm, HttpRequest request) {
+    private CompletionStage<HttpResponse> console(String vm, HttpRequest request) {
         return talk(vm, GuestDoor.CONSOLE, request);
     }
 
-    public CompletionStage<HttpResponse> screenshot(String vm, HttpRequest request) {
+    private CompletionStage<HttpResponse> screenshot(String vm, HttpRequest request) {
         Query.of(request);
         return open(vm, GuestDoor.PICTURE)
                 .thenApply(guest ->
@@ -70,7 +75,7 @@ public final class GuestResource {
                                                 guest.listening())));
     }
 
-    public CompletionStage<HttpResponse> addresses(String vm, HttpRequest request) {
+    private CompletionStage<HttpResponse> addresses(String vm, HttpRequest request) {
         Query.of(request);
         return open(vm, GuestDoor.ADDRESSES)
                 .thenApply(guest ->
@@ -121,7 +126,7 @@ public final class GuestResource {
     private CompletionStage<GuestStreams> open(String name, GuestDoor door) {
         var vm = VmResource.name(name);
         return vms.apply(vm)
-                .thenCompose(there -> carrier.within(admin.open(there, door)))
+                .thenCompose(there -> carrier.within(queries.open(there, door)))
                 .thenApply(opened ->
                         Carrier.done(
                                 opened,

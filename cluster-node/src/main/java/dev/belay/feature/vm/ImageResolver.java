@@ -1,6 +1,7 @@
 package dev.belay.feature.vm;
 
-import dev.belay.admin.Admin;
+import dev.belay.admin.ClusterReader;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.image.Images;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.RequestBody;
@@ -22,8 +23,8 @@ import java.util.stream.Stream;
  * server begins its disks as the same bytes.
  */
 public record ImageResolver(Images known) {
-    static ImageResolver of(Admin admin) {
-        return new ImageResolver(admin.images());
+    static ImageResolver of(ClusterReader reader) {
+        return new ImageResolver(reader.state(Singletons.IMAGES));
     }
 
     /**

@@ -1,7 +1,7 @@
 package dev.belay.feature.vm;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.NodeInfo;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.NodeInfo;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.http.Carrier;
 import dev.belay.http.Problem;
@@ -25,14 +25,14 @@ import java.util.stream.IntStream;
  * Whether there is a server for a VM that somebody wants to create. One that is only full counts:
  * the VM waits for room. For a server that does not exist it would wait for ever.
  */
-record ServerFit(Admin admin) {
+record ServerFit(ClusterReader reader) {
     /**
      * Refuses a placement that names unknown servers, as nobody should wait for a misspelt one. New
      * ones can be added to the cluster's configuration first.
      */
     void refuseUnknownNames(VmSpec spec) {
         var known =
-                admin.nodes().stream()
+                reader.nodes().stream()
                         .filter(node -> node.role().equals("server"))
                         .map(NodeInfo::name)
                         .toList();
@@ -112,7 +112,7 @@ record ServerFit(Admin admin) {
     }
 
     private TreeMap<String, List<String>> obstacles(VmSpec spec, Map<ServerName, Fitness> answers) {
-        var view = admin.view();
+        var view = reader.view();
         var obstacles = new TreeMap<String, List<String>>();
         answers.forEach((server, said) -> {
             if (spec.placement().allows(server)) {

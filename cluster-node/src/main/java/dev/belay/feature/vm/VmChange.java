@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import dev.belay.admin.Admin;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.Vm;
@@ -30,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Gives a VM that exists another specification. What changes is examined as that of a new VM is.
  */
-record VmChange(Admin admin, VmCreation creation) {
+record VmChange(VmCreation creation) {
     /**
      * @param hasLevel whether the body names one: otherwise the VM keeps its own
      */
@@ -97,7 +96,10 @@ record VmChange(Admin admin, VmCreation creation) {
                                 .thenApply(state ->
                                         Answers.json(
                                                 202,
-                                                VmView.of(now.name(), state, admin.view())
+                                                VmView.of(
+                                                                now.name(),
+                                                                state,
+                                                                creation.reader().view())
                                                         .withWarnings(make.warnings()))));
     }
 
@@ -111,7 +113,7 @@ record VmChange(Admin admin, VmCreation creation) {
         var server = Rights.right(vm).map(RunRight::server);
         return media.isEmpty() || server.isEmpty()
                 ? CompletableFuture.completedFuture(make)
-                : creation.answered(admin.check(make.spec()))
+                : creation.answered(creation.queries().check(make.spec()))
                         .thenApply(answers -> {
                             refuseMissing(server.get(), media, answers.get(server.get()));
                             return make;

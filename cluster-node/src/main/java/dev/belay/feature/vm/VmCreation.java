@@ -1,6 +1,7 @@
 package dev.belay.feature.vm;
 
-import dev.belay.admin.Admin;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.fit.ResourceConflicts;
 import dev.belay.decision.vm.fit.ResourceConflicts.Other;
@@ -46,7 +47,9 @@ import org.apache.pekko.http.javadsl.model.headers.Location;
  *     more
  */
 record VmCreation(
-        Admin admin,
+        ClusterReader reader,
+        EntityRequests entities,
+        VmQueries queries,
         Carrier carrier,
         ServerFit servers,
         int most,
@@ -76,12 +79,12 @@ record VmCreation(
         boolean start = query.flag("start", true);
         boolean ifMissing = query.flag("ifMissing", false);
         var specs = withImages(disks.known(SpecBody.specs((HttpEntity.Strict) request.entity())));
-        var theirs = caller.theirs(admin);
+        var theirs = caller.theirs(reader);
         specs.all().forEach(spec -> caller.mustBeAllowed(spec, Optional.empty(), theirs));
         disks.from().ifPresent(caller::mustBeFor);
         refuseTooMany(specs.all());
         if (query.flag("dryRun", false)) {
-            if (admin.nodes().stream()
+            if (reader.nodes().stream()
                     .noneMatch(node -> node.role().equals("server") && node.reachable())) {
                 throw new ProblemException(Faults.notAnswering(new TimeoutException()));
             }
@@ -112,21 +115,21 @@ record VmCreation(
     }
 
     private SpecBody.Specs withImages(SpecBody.Specs wished) {
-        var images = ImageResolver.of(admin);
+        var images = ImageResolver.of(reader);
         return new SpecBody.Specs(
                 wished.all().stream().map(spec -> images.in(spec, known(spec.name()))).toList(),
                 wished.several());
     }
 
     private Optional<VmSpec> known(VmName name) {
-        return admin.vms().stream()
+        return reader.vms().stream()
                 .map(vm -> vm.vm().spec())
                 .filter(spec -> spec.name().equals(name))
                 .findFirst();
     }
 
     private void refuseTooMany(List<VmSpec> wished) {
-        var there = admin.vms();
+        var there = reader.vms();
         if (there.size() + wished.size() <= most) {
             return;
         }
@@ -175,18 +178,17 @@ record VmCreation(
 
     /** A new VM has a screen, unless its user wants none or a node is too old to know of any. */
     private VmSpec withUsualHardware(VmSpec spec) {
-        boolean areKnown = admin.versions().version() >= SCREENS_SINCE;
+        boolean areKnown = reader.version() >= SCREENS_SINCE;
         return spec.withScreen(spec.screen().or(() -> Optional.of(true).filter(_ -> areKnown)))
                 .withDefaultRefresh(
-                        Optional.of(true)
-                                .filter(_ -> admin.versions().version() >= CLOUD_NETWORK_SINCE));
+                        Optional.of(true).filter(_ -> reader.version() >= CLOUD_NETWORK_SINCE));
     }
 
     /**
      * The VM of this name, if there is one. Its entity is asked only if this node has heard of it.
      */
     private CompletionStage<Optional<Present>> existing(VmSpec spec) {
-        return admin.vms().stream().noneMatch(vm -> vm.vm().spec().name().equals(spec.name()))
+        return reader.vms().stream().noneMatch(vm -> vm.vm().spec().name().equals(spec.name()))
                 ? CompletableFuture.completedFuture(Optional.empty())
                 : shown(spec.name());
     }
@@ -196,7 +198,7 @@ record VmCreation(
      * the VM exists.
      */
     private CompletionStage<VmState> earlier(VmName name) {
-        return answered(admin.show(name))
+        return answered(entities.show(name))
                 .thenApply(shown -> {
                     if (!shown.current()) {
                         throw new ProblemException(Faults.notAnswering(new TimeoutException()));
@@ -206,7 +208,7 @@ record VmCreation(
     }
 
     private CompletionStage<Optional<Present>> shown(VmName name) {
-        return answered(admin.show(name))
+        return answered(entities.show(name))
                 .thenApply(shown ->
                         shown.state() instanceof Present vm ? Optional.of(vm) : Optional.empty());
     }
@@ -236,14 +238,14 @@ record VmCreation(
                 ResourceConflicts.faults(
                         spec,
                         Stream.concat(
-                                        admin.vms().stream().map(Other::of),
+                                        reader.vms().stream().map(Other::of),
                                         together.stream().map(Other::of))
                                 .toList(),
                         caller::shown);
         if (!faults.isEmpty()) {
             throw RequestBody.invalid(Code.INVALID_SPEC, faults);
         }
-        return answered(admin.check(needed))
+        return answered(queries.check(needed))
                 .thenApply(answers -> {
                     servers.refuseIfNoneFits(spec, answers);
                     return new Make(
@@ -253,11 +255,11 @@ record VmCreation(
 
     private List<String> warnings(
             VmSpec spec, List<VmSpec> together, Map<ServerName, Fitness> answers) {
-        var others = admin.vms().stream().map(other -> other.vm().spec());
+        var others = reader.vms().stream().map(other -> other.vm().spec());
         return Stream.of(
                         AddressConflicts.warnings(
                                 spec, Stream.concat(others, together.stream()), caller),
-                        ResourceConflicts.warnings(spec, admin.vms()),
+                        ResourceConflicts.warnings(spec, reader.vms()),
                         CloudInitReader.warnings(spec),
                         ServerFit.warnings(spec, answers))
                 .flatMap(List::stream)
@@ -330,7 +332,7 @@ record VmCreation(
         var whose = disks.from().orElse(spec.name());
         return earlier(whose)
                 .thenCombine(
-                        answered(admin.diskFiles()),
+                        answered(queries.diskFiles()),
                         (state, files) -> {
                             var left = OldDisks.left(whose, state, files);
                             DroppedImages.refuseSmaller(
@@ -345,7 +347,7 @@ record VmCreation(
                 .thenCompose(there -> {
                     var before = there.map(vm -> DroppedImages.of(vm.vm())).orElse(List.of());
                     return DroppedImages.any(wish, before)
-                            ? answered(admin.diskFiles())
+                            ? answered(queries.diskFiles())
                                     .thenAccept(files ->
                                             DroppedImages.refuseSmaller(
                                                     wish, wish.name(), before, files))
@@ -358,10 +360,10 @@ record VmCreation(
      * there.
      */
     private CompletionStage<VmView> view(Make make, VmState state) {
-        var view = VmView.of(make.spec().name(), state, admin.view());
+        var view = VmView.of(make.spec().name(), state, reader.view());
         boolean mayHaveLeft = state instanceof Present vm && !vm.vm().past().kept().isEmpty();
         return mayHaveLeft
-                ? carrier.within(admin.diskFiles())
+                ? carrier.within(queries.diskFiles())
                         .exceptionally(_ -> Map.of())
                         .thenApply(files ->
                                 view.withWarnings(
@@ -373,7 +375,7 @@ record VmCreation(
     }
 
     private VmView view(Present vm) {
-        return VmView.of(vm, admin.view(), Optional.empty(), Optional.of(true));
+        return VmView.of(vm, reader.view(), Optional.empty(), Optional.of(true));
     }
 
     // --- Several -------------------------------------------------------------------------------
@@ -416,7 +418,8 @@ record VmCreation(
             case Make make ->
                     (start
                                     ? requests.carry(make.spec().name(), new VmInput.Start())
-                                    : admin.show(make.spec().name()).thenApply(Admin.Shown::state))
+                                    : entities.show(make.spec().name())
+                                            .thenApply(EntityRequests.Shown::state))
                             .thenCompose(state -> view(make, state));
         };
     }

@@ -1,21 +1,24 @@
 package dev.belay.feature.vm;
 
-import dev.belay.admin.Admin;
-import dev.belay.admin.Admin.Outcome;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
+import dev.belay.admin.NodeInfo;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.fit.ResourceConflicts;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.entity.Reply;
 import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
 import dev.belay.http.Faults;
-import dev.belay.http.Limits;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
+import dev.belay.http.RouteTable;
 import dev.belay.input.Choice;
 import dev.belay.input.PlainText;
 import dev.belay.model.Desired;
@@ -28,6 +31,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
@@ -47,7 +51,9 @@ public final class VmResource {
     private static final int LINES = 100;
     private static final int MOST_LINES = 10_000;
 
-    private final Admin admin;
+    private final ClusterReader reader;
+    private final EntityRequests entities;
+    private final VmQueries queries;
     private final Caller caller;
     private final Carrier carrier;
     private final VmCreation creation;
@@ -56,31 +62,74 @@ public final class VmResource {
     /**
      * @param caller whose requests it carries
      */
-    public VmResource(Admin admin, Limits limits, Caller caller) {
-        this.admin = admin;
+    public VmResource(ApiContext api, Caller caller) {
+        this.reader = api.reader();
+        this.entities = api.entities();
+        this.queries = new VmQueries(api.reader(), api.servers());
         this.caller = caller;
-        this.carrier = new Carrier(limits.patience());
+        this.carrier = api.carrier();
         this.creation =
                 new VmCreation(
-                        admin, carrier, new ServerFit(admin), limits.vms(), this::carry, caller);
-        this.changes = new VmChange(admin, creation);
+                        reader,
+                        entities,
+                        queries,
+                        carrier,
+                        new ServerFit(reader),
+                        api.limits().vms(),
+                        this::carry,
+                        caller);
+        this.changes = new VmChange(creation);
     }
 
-    public CompletionStage<HttpResponse> list(HttpRequest request) {
+    /** Each request gets an instance for its caller. */
+    static void register(ApiContext api, RouteTable routes) {
+        Function<HttpRequest, VmResource> vms = request -> new VmResource(api, Caller.of(request));
+        routes.on("listVms", r -> vms.apply(r).list(r));
+        routes.on("createVm", r -> vms.apply(r).creation.create(r));
+        routes.on("changeNamedVm", r -> vms.apply(r).change(r));
+        routes.onNamed("showVm", (vm, r) -> vms.apply(r).show(vm, r));
+        routes.onNamed("changeVm", (vm, r) -> vms.apply(r).change(vm, r));
+        routes.onNamed("adjustVm", (vm, r) -> vms.apply(r).adjust(vm, r));
+        routes.onNamed("deleteVm", (vm, r) -> vms.apply(r).delete(vm, r));
+        routes.onNamed("startVm", (vm, r) -> vms.apply(r).start(vm, r));
+        routes.onNamed("stopVm", (vm, r) -> vms.apply(r).stop(vm, r));
+        routes.onNamed("protectVm", (vm, r) -> vms.apply(r).protect(vm, r));
+        routes.onNamed("rebootVm", (vm, r) -> vms.apply(r).reboot(vm, r));
+        routes.onNamed("switchOverVm", (vm, r) -> vms.apply(r).switchover(vm, r));
+        routes.onNamed("moveVm", (vm, r) -> vms.apply(r).move(vm, r));
+        routes.onNamed(
+                "insertMedium", (vm, r) -> vms.apply(r).insert(vm, RouteTable.lastSegment(r), r));
+        routes.onNamed(
+                "ejectMedium", (vm, r) -> vms.apply(r).eject(vm, RouteTable.lastSegment(r), r));
+        routes.onNamed("readConsole", (vm, r) -> vms.apply(r).console(vm, r));
+        routes.onNamed("listFailovers", (vm, r) -> vms.apply(r).failovers(vm, r));
+    }
+
+    /**
+     * Finds a VM, or fails with the problem that there is none. The route's role was checked
+     * before.
+     */
+    public static Function<VmName, CompletionStage<Present>> finder(ApiContext api) {
+        return new VmResource(api, Caller.ROOT)::present;
+    }
+
+    private CompletionStage<HttpResponse> list(HttpRequest request) {
         Query.of(request);
         var vms =
-                admin.vms().stream().filter(vm -> caller.mayAskFor(vm.vm().spec().name())).toList();
-        return admin.outlook(vms)
+                reader.vms().stream()
+                        .filter(vm -> caller.mayAskFor(vm.vm().spec().name()))
+                        .toList();
+        return queries.outlook(vms)
                 .thenApply(outlook -> {
-                    var view = admin.view().with(outlook);
+                    var view = reader.view().with(outlook);
                     return Answers.json(
                             200,
                             vms.stream().map(vm -> VmView.of(vm, view)).toList(),
-                            Answers.current(admin.isCurrent()));
+                            Answers.current(reader.isCurrent()));
                 });
     }
 
-    public CompletionStage<HttpResponse> show(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> show(String name, HttpRequest request) {
         Query.of(request);
         return existing(name(name))
                 .thenCompose(vm ->
@@ -91,21 +140,21 @@ public final class VmResource {
 
     /** A VM with what only its servers know. */
     private CompletionStage<VmView> measured(Present vm, boolean current) {
-        return admin.lockstep(vm)
+        return queries.lockstep(vm)
                 .thenCombine(
-                        admin.outlook(List.of(vm)),
+                        queries.outlook(List.of(vm)),
                         (figures, outlook) ->
                                 VmView.of(
                                         vm,
-                                        admin.view().with(outlook),
+                                        reader.view().with(outlook),
                                         figures,
                                         Optional.of(current)))
                 .thenCombine(
-                        admin.clockLag(vm),
+                        queries.clockLag(vm),
                         (view, lag) -> lag.map(view::withClockLag).orElse(view));
     }
 
-    public CompletionStage<HttpResponse> failovers(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> failovers(String name, HttpRequest request) {
         Query.of(request);
         return existing(name(name))
                 .thenApply(vm ->
@@ -119,10 +168,10 @@ public final class VmResource {
      * Answers with the last lines of the console, fit for a terminal. If no server has any, the
      * answer is empty and names no server.
      */
-    public CompletionStage<HttpResponse> console(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> console(String name, HttpRequest request) {
         int lines = (int) Query.of(request, "lines").number("lines", 1, MOST_LINES).orElse(LINES);
         return existing(name(name))
-                .thenCompose(vm -> carrier.within(admin.console(vm.state())))
+                .thenCompose(vm -> carrier.within(queries.console(vm.state())))
                 .thenApply(found ->
                         found.map(console ->
                                         Answers.text(
@@ -132,37 +181,33 @@ public final class VmResource {
                                 .orElseGet(() -> Answers.text("")));
     }
 
-    public CompletionStage<HttpResponse> create(HttpRequest request) {
-        return creation.create(request);
-    }
-
     /** Changes the VM that the specification names to what it says. */
-    public CompletionStage<HttpResponse> change(HttpRequest request) {
+    private CompletionStage<HttpResponse> change(HttpRequest request) {
         Query.of(request);
         var wish = VmChange.read(request);
         return change(wish.spec().name(), wish::of);
     }
 
-    public CompletionStage<HttpResponse> change(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> change(String name, HttpRequest request) {
         Query.of(request);
         var vm = name(name);
         return change(vm, VmChange.read(vm, request)::of);
     }
 
     /** Changes only what the body names. */
-    public CompletionStage<HttpResponse> adjust(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> adjust(String name, HttpRequest request) {
         Query.of(request);
         return change(name(name), SpecPatch.read((HttpEntity.Strict) request.entity())::applyTo);
     }
 
     /** Puts a medium into one of its CD drives, also while it runs. */
-    public CompletionStage<HttpResponse> insert(String name, String drive, HttpRequest request) {
+    private CompletionStage<HttpResponse> insert(String name, String drive, HttpRequest request) {
         Query.of(request);
         return change(
                 name(name), CdromChange.read(drive, (HttpEntity.Strict) request.entity())::in);
     }
 
-    public CompletionStage<HttpResponse> eject(String name, String drive, HttpRequest request) {
+    private CompletionStage<HttpResponse> eject(String name, String drive, HttpRequest request) {
         Query.of(request);
         return change(name(name), new CdromChange(drive, Optional.empty())::in);
     }
@@ -175,13 +220,13 @@ public final class VmResource {
                         throw new ProblemException(Faults.notAnswering(new TimeoutException()));
                     }
                     var now = there.state().vm().spec();
-                    var wished = ImageResolver.of(admin).in(wish.apply(now), Optional.of(now));
-                    caller.mustBeAllowed(wished, Optional.of(now), caller.theirs(admin));
+                    var wished = ImageResolver.of(reader).in(wish.apply(now), Optional.of(now));
+                    caller.mustBeAllowed(wished, Optional.of(now), caller.theirs(reader));
                     return changes.of(there.state(), wished);
                 });
     }
 
-    public CompletionStage<HttpResponse> start(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> start(String name, HttpRequest request) {
         Query.of(request);
         refuseIfDiskIsLent(name(name));
         return change(name, new VmInput.Start());
@@ -189,11 +234,11 @@ public final class VmResource {
 
     /** Whoever overtakes this look is stopped by the lock on the disk's file (safety.md 21). */
     private void refuseIfDiskIsLent(VmName name) {
-        admin.vms().stream()
+        reader.vms().stream()
                 .filter(VmState.Stopped.class::isInstance)
                 .map(Present::vm)
                 .filter(vm -> vm.spec().name().equals(name))
-                .flatMap(vm -> ResourceConflicts.borrower(vm, admin.vms()).stream())
+                .flatMap(vm -> ResourceConflicts.borrower(vm, reader.vms()).stream())
                 .findFirst()
                 .ifPresent(other -> {
                     throw new ProblemException(
@@ -208,46 +253,46 @@ public final class VmResource {
                 });
     }
 
-    public CompletionStage<HttpResponse> stop(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> stop(String name, HttpRequest request) {
         return change(name, new VmInput.Stop(Query.of(request, "kill").flag("kill", false)));
     }
 
-    public CompletionStage<HttpResponse> reboot(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> reboot(String name, HttpRequest request) {
         var vm = name(name);
         boolean kill = Query.of(request, "kill").flag("kill", false);
         return new VmReboot(vm, this::carry, () -> present(vm))
                 .run(kill)
-                .thenApply(state -> Answers.json(202, VmView.of(vm, state, admin.view())));
+                .thenApply(state -> Answers.json(202, VmView.of(vm, state, reader.view())));
     }
 
-    public CompletionStage<HttpResponse> delete(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> delete(String name, HttpRequest request) {
         return change(name, new VmInput.Delete(Query.of(request, "force").flag("force", false)));
     }
 
-    public CompletionStage<HttpResponse> protect(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> protect(String name, HttpRequest request) {
         return change(
                 name,
                 new VmInput.Protect(Query.of(request, "level").choice("level", Choice.LEVEL)));
     }
 
-    public CompletionStage<HttpResponse> switchover(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> switchover(String name, HttpRequest request) {
         Query.of(request);
         return change(name, new VmInput.Switchover());
     }
 
-    public CompletionStage<HttpResponse> move(String name, HttpRequest request) {
+    private CompletionStage<HttpResponse> move(String name, HttpRequest request) {
         var to = Query.of(request, "to").text("to");
         return change(
                 name,
                 new VmInput.Move(
-                        admin.nodes().stream()
+                        reader.nodes().stream()
                                 .filter(node -> to.filter(node.name().value()::equals).isPresent())
                                 .findFirst()
                                 .map(VmResource::server)
                                 .orElseThrow(() -> noSuchServer(to))));
     }
 
-    private static ServerName server(Admin.NodeInfo node) {
+    private static ServerName server(NodeInfo node) {
         if (!node.role().equals("server")) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
@@ -270,7 +315,7 @@ public final class VmResource {
     private CompletionStage<HttpResponse> change(String name, VmInput.Request wish) {
         var vm = name(name);
         return carry(vm, wish)
-                .thenApply(state -> Answers.json(202, VmView.of(vm, state, admin.view())));
+                .thenApply(state -> Answers.json(202, VmView.of(vm, state, reader.view())));
     }
 
     private CompletionStage<VmState> carry(VmName vm, VmInput.Request request) {
@@ -283,8 +328,8 @@ public final class VmResource {
                                 || request instanceof VmInput.Switchover));
         return carrier.carry(
                 wish,
-                admin.request(vm, request, caller.asks(request)),
-                () -> admin.show(vm).thenApply(shown -> carriedOut(request, shown)),
+                entities.request(vm, request, caller.asks(request)),
+                () -> entities.show(vm).thenApply(shown -> carriedOut(request, shown)),
                 refused -> refused(vm, refused));
     }
 
@@ -292,7 +337,8 @@ public final class VmResource {
      * The VM's state, if it shows that the request was carried out. Only the VM's entity can tell
      * that, and only of a wish that is part of its state.
      */
-    private static Optional<VmState> carriedOut(VmInput.Request request, Admin.Shown shown) {
+    private static Optional<VmState> carriedOut(
+            VmInput.Request request, EntityRequests.Shown shown) {
         boolean isSo =
                 shown.current()
                         && shown.state() instanceof Present present
@@ -321,7 +367,7 @@ public final class VmResource {
                 .isPresent();
     }
 
-    private static Problem refused(VmName vm, Outcome.Refused<VmState> refused) {
+    private static Problem refused(VmName vm, Reply.Refused<VmState> refused) {
         var detail = Carrier.sentence(refused.message()) + UNCHANGED;
         return switch (refused.reason()) {
             case NOT_FOUND -> notFound(vm);
@@ -362,7 +408,7 @@ public final class VmResource {
         };
     }
 
-    /** See {@link Admin.Shown}. */
+    /** See {@link EntityRequests.Shown}. */
     private record Existing(Present state, boolean current) {}
 
     /** The VM, or the problem that there is none. */
@@ -371,7 +417,7 @@ public final class VmResource {
     }
 
     private CompletionStage<Existing> existing(VmName vm) {
-        return carrier.within(admin.show(vm))
+        return carrier.within(entities.show(vm))
                 .exceptionallyCompose(
                         thrown -> failed(new ProblemException(Faults.notAnswering(thrown))))
                 .thenApply(shown -> {
@@ -400,9 +446,5 @@ public final class VmResource {
 
     private static <T> CompletionStage<T> failed(Throwable thrown) {
         return CompletableFuture.failedFuture(thrown);
-    }
-
-    private static CompletionStage<HttpResponse> done(HttpResponse response) {
-        return CompletableFuture.completedFuture(response);
     }
 }

@@ -2,7 +2,7 @@ package dev.belay.feature.access;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.admin.Admin.NodeInfo;
+import dev.belay.admin.NodeInfo;
 import dev.belay.http.Endpoint;
 import dev.belay.http.Gate;
 import dev.belay.http.Problem;

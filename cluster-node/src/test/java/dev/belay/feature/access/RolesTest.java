@@ -72,7 +72,7 @@ class RolesTest {
         var peer = RemoteAddress.create(InetAddress.ofLiteral(from));
         var sent = request.addAttribute(AttributeKeys.remoteAddress, peer);
         var endpoint = new Endpoint("0.0.0.0", 0, new Gate(Optional.empty()), Optional.empty());
-        return HttpApi.create(admin, Limits.DEFAULT, endpoint)
+        return admin.api(Limits.DEFAULT, endpoint)
                 .function(SYSTEM)
                 .apply(
                         who.isEmpty()
@@ -193,11 +193,11 @@ class RolesTest {
         admin.knowsAccounts = false;
         assertThat(status("GET", "/vms", "viewer")).isEqualTo(200);
 
-        admin.accounts = new Accounts(1, List.of(), List.of());
+        admin.accountsRead = Optional.of(new Accounts(1, List.of(), List.of()));
         assertThat(status("GET", "/vms", "viewer")).isEqualTo(503);
         assertThat(status("GET", "/vms", "")).isEqualTo(401);
 
-        admin.accounts = Accounts.NEW;
+        admin.accountsRead = Optional.of(Accounts.NEW);
         var here = HttpRequest.GET("/api/v1/vms");
         assertThat(answer(here, "", "127.0.0.1").status().intValue()).isEqualTo(200);
         var order = HttpRequest.POST("/api/v1/arm");
@@ -206,7 +206,7 @@ class RolesTest {
 
     @Test
     void whoeverIsLetInWithoutANameMakesNoAccounts() throws Exception {
-        admin.accounts = Accounts.NEW;
+        admin.accountsRead = Optional.of(Accounts.NEW);
         var wish =
                 HttpRequest.POST("/api/v1/users")
                         .withEntity(
@@ -214,7 +214,7 @@ class RolesTest {
                                 "{\"name\": \"eve\", \"role\": \"admin\"}");
 
         assertThat(answer(wish, "", "127.0.0.1").status().intValue()).isEqualTo(403);
-        assertThat(admin.accounts.users()).isEmpty();
+        assertThat(admin.accounts().users()).isEmpty();
     }
 
     @Test

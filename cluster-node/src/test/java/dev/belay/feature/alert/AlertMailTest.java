@@ -10,6 +10,7 @@ import dev.belay.decision.status.Concern;
 import dev.belay.http.FakeAdmin;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.os.PeriodicTask;
 import dev.belay.tls.SelfSignedCertificate;
 import jakarta.mail.internet.MimeUtility;
 import java.io.IOException;
@@ -251,12 +252,12 @@ class AlertMailTest {
                             ways,
                             "",
                             folder.resolve("no-data"));
-            keeper.start();
+            keeper.tasks().forEach(PeriodicTask::start);
             try {
                 await().atMost(PATIENCE).until(() -> Files.exists(told));
                 assertThat(keeper.undelivered()).contains("server/beta");
             } finally {
-                keeper.close();
+                keeper.tasks().forEach(PeriodicTask::close);
             }
         }
     }

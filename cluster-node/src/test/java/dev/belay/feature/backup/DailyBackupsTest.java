@@ -2,7 +2,7 @@ package dev.belay.feature.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.admin.Admin.Outcome;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.Asked;
 import dev.belay.decision.backup.BackupPlan;
@@ -11,6 +11,7 @@ import dev.belay.decision.backup.BackupPlan.Daily;
 import dev.belay.decision.backup.BackupPlanInput.PlanBackups;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.Status;
+import dev.belay.entity.Reply;
 import dev.belay.feature.status.ClusterObserver;
 import dev.belay.http.FakeAdmin;
 import dev.belay.model.VmName;
@@ -51,7 +52,11 @@ class DailyBackupsTest {
         assertThat(admin.request(WEB, new VmInput.Create(VmSpec.of(WEB, 64), true), BY))
                 .isCompleted();
         var daily = new Daily("/backup/", 7, 3, 0, "UTC");
-        assertThat(admin.request(new PlanBackups(WEB, Optional.of(daily)), Optional.empty()))
+        assertThat(
+                        admin.request(
+                                Singletons.BACKUPS,
+                                new PlanBackups(WEB, Optional.of(daily)),
+                                Optional.empty()))
                 .isCompleted();
         admin.says = Optional.of(WHOLE);
     }
@@ -62,11 +67,17 @@ class DailyBackupsTest {
     }
 
     private DailyBackups node(boolean leads, Instant at) {
-        return new DailyBackups(admin, () -> leads, KIT.system(), Clock.fixed(at, ZoneOffset.UTC));
+        return new DailyBackups(
+                admin,
+                admin,
+                admin::backUp,
+                () -> leads,
+                KIT.system(),
+                Clock.fixed(at, ZoneOffset.UTC));
     }
 
     private BackupPlan web() {
-        return admin.backupPlans().of(WEB).orElseThrow();
+        return admin.state(Singletons.BACKUPS).of(WEB).orElseThrow();
     }
 
     private List<Concern> concerns() {
@@ -80,7 +91,7 @@ class DailyBackupsTest {
         node(false, now).look();
         assertThat(admin.backup).isEmpty();
 
-        admin.backupPlansRead = Optional.of(admin.backupPlans());
+        admin.backupPlansRead = Optional.of(admin.state(Singletons.BACKUPS));
         var leader = node(true, now);
         leader.look();
         assertThat(admin.backup.orElseThrow().folder()).matches("/backup/web-\\d{8}-\\d{6}");
@@ -138,7 +149,7 @@ class DailyBackupsTest {
                         Source.never(), Sink.<ByteString>onComplete(_ -> brokenOff.complete(null)));
         var tried =
                 new BackupMonitor(KIT.system(), Clock.systemUTC(), began, isWanted)
-                        .follow(CompletableFuture.completedFuture(new Outcome.Done<>(silent)));
+                        .follow(CompletableFuture.completedFuture(new Reply.Done<>(silent)));
         assertThat(brokenOff).succeedsWithin(Duration.ofMinutes(1));
         return tried;
     }

@@ -2,11 +2,11 @@ package dev.belay.feature.drill;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.admin.Admin.Outcome;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.decision.drill.Drill;
+import dev.belay.entity.Reply;
 import dev.belay.http.FakeAdmin;
 import dev.belay.model.ServerName;
 import dev.belay.server.DrillActor;
@@ -39,7 +39,6 @@ class DrillRunnerTest {
                             List.of(new Node(GAMMA, Role.WITNESS, "127.0.0.1", 1, true, ""))),
                     servers,
                     _ -> hasAgent,
-                    _ -> Optional.empty(),
                     Clock.systemUTC());
 
     /** Says yes, unless told otherwise. */
@@ -63,13 +62,13 @@ class DrillRunnerTest {
 
     @AfterEach
     void close() {
-        drills.close();
+
         servers.kit.shutdownTestKit();
     }
 
     private String refusal(ServerName server, boolean mayBeOff) {
-        return drills.begin(server, mayBeOff).toCompletableFuture().join()
-                        instanceof Outcome.Refused<Drill>(var _, var why)
+        return drills.beginDrill(server, mayBeOff).toCompletableFuture().join()
+                        instanceof Reply.Refused<Drill>(var _, var why)
                 ? why
                 : "";
     }
@@ -79,7 +78,7 @@ class DrillRunnerTest {
         assertThat(refusal(ALPHA, false)).isEmpty();
 
         assertThat(servers.told).containsExactly("alpha GetReady", "alpha CutOff");
-        assertThat(drills.last(ALPHA)).isPresent();
+        assertThat(drills.lastDrill(ALPHA)).isPresent();
     }
 
     @Test
@@ -88,7 +87,7 @@ class DrillRunnerTest {
 
         assertThat(refusal(ALPHA, false)).isEqualTo("another drill goes on");
         assertThat(servers.told).containsExactly("alpha GetReady");
-        assertThat(drills.last(ALPHA)).isEmpty();
+        assertThat(drills.lastDrill(ALPHA)).isEmpty();
     }
 
     @Test

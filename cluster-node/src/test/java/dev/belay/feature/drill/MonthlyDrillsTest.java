@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.drill.plan.DrillPlan.Course;
 import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
@@ -40,7 +41,6 @@ class MonthlyDrillsTest {
                             BETA, List.of(new Node(BETA, Role.SERVER, "127.0.0.1", 1, true, ""))),
                     servers,
                     _ -> hasAgent,
-                    _ -> Optional.empty(),
                     Clock.systemUTC());
 
     @BeforeEach
@@ -49,6 +49,7 @@ class MonthlyDrillsTest {
         admin.betaState = "up";
         assertThat(
                         admin.request(
+                                Singletons.DRILLS,
                                 new DrillPlanInput.PlanDrills(
                                         Optional.of(new TimeOfDay(12, 0, "UTC", false))),
                                 Optional.empty()))
@@ -57,17 +58,15 @@ class MonthlyDrillsTest {
 
     @AfterEach
     void close() {
-        drills.close();
+
         servers.kit.shutdownTestKit();
     }
 
     /** As a node that has just started does. */
     private void look(Instant now) throws InterruptedException {
         admin.drillsAt = now;
-        try (var monthly =
-                new MonthlyDrills(admin, BETA, drills, Clock.fixed(now, ZoneOffset.UTC))) {
-            monthly.look();
-        }
+        new MonthlyDrills(admin, admin, () -> false, BETA, drills, Clock.fixed(now, ZoneOffset.UTC))
+                .look();
     }
 
     @Test
@@ -79,7 +78,7 @@ class MonthlyDrillsTest {
         look(FakeAdmin.START.plusSeconds(1));
 
         assertThat(servers.told).containsOnlyOnce("alpha CutOff");
-        assertThat(admin.drillPlan().of(ALPHA))
+        assertThat(admin.state(Singletons.DRILLS).of(ALPHA))
                 .map(DrillPlan.Held::course)
                 .contains(Course.UNKNOWN);
     }
@@ -89,11 +88,11 @@ class MonthlyDrillsTest {
         hasAgent = true;
 
         look(FakeAdmin.START);
-        assertThat(admin.drillPlan().last()).isEmpty();
+        assertThat(admin.state(Singletons.DRILLS).last()).isEmpty();
         look(FakeAdmin.START.plus(Duration.ofMinutes(50)));
 
         assertThat(servers.told).isEmpty();
-        assertThat(admin.drillPlan().of(ALPHA))
+        assertThat(admin.state(Singletons.DRILLS).of(ALPHA))
                 .map(DrillPlan.Held::course)
                 .contains(Course.REFUSED);
         assertThat(Status.of(ClusterObserver.by(admin)).concerns())

@@ -4,6 +4,7 @@ import static dev.belay.http.ProblemAssert.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.encryption.Encryption.NodeKey;
 import dev.belay.decision.encryption.EncryptionInput;
 import dev.belay.http.FakeAdmin;
@@ -29,7 +30,11 @@ class EncryptionApiTest {
         assertThat(node.get(PATH).body().path("wanted").asBoolean(true)).isFalse();
         assertThat(node.post(PATH).body().path("wanted").asBoolean()).isTrue();
         var told = new NodeKey(FakeAdmin.ALPHA, "10.0.0.11", KEY, true, false);
-        assertThat(node.admin.request(new EncryptionInput.Tell(told), Optional.empty()))
+        assertThat(
+                        node.admin.request(
+                                Singletons.ENCRYPTION,
+                                new EncryptionInput.Tell(told),
+                                Optional.empty()))
                 .isCompleted();
 
         var nodes = node.get(PATH).body().path("nodes");
@@ -47,17 +52,22 @@ class EncryptionApiTest {
     @Test
     void aKeyIsRenewedOnlyWhileAllNodesCanGetToKnowIt() {
         var told = new NodeKey(FakeAdmin.ALPHA, "10.0.0.11", KEY, true, false);
-        assertThat(node.admin.request(new EncryptionInput.Tell(told), Optional.empty()))
+        assertThat(
+                        node.admin.request(
+                                Singletons.ENCRYPTION,
+                                new EncryptionInput.Tell(told),
+                                Optional.empty()))
                 .isCompleted();
 
         assertProblem(node.post("/api/v1/servers/nobody/new-key"), 404, "server-not-found");
         assertProblem(
                 node.post("/api/v1/servers/alpha/new-key"), 409, "conflict", "unreachable: beta");
-        assertThat(node.admin.encryption().renewals()).isEmpty();
+        assertThat(node.admin.state(Singletons.ENCRYPTION).renewals()).isEmpty();
 
         node.admin.betaAnswers = true;
         assertThat(node.post("/api/v1/servers/alpha/new-key").status()).isEqualTo(200);
-        assertThat(node.admin.encryption().renewals()).containsExactly(FakeAdmin.ALPHA);
+        assertThat(node.admin.state(Singletons.ENCRYPTION).renewals())
+                .containsExactly(FakeAdmin.ALPHA);
     }
 
     @Test

@@ -3,6 +3,7 @@ package dev.belay.feature.membership;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.encryption.Encryption.NodeKey;
 import dev.belay.decision.encryption.EncryptionInput;
 import dev.belay.http.FakeAdmin;
@@ -49,7 +50,7 @@ class EncryptedJoinTest {
         node.admin.found();
         var certificate = SelfSignedCertificate.in(folder, "alpha", "127.0.0.1", Instant.now());
         port =
-                JoinPort.open(system, "127.0.0.1", 0, node.admin, certificate)
+                JoinPort.open(system, "127.0.0.1", 0, node.admin.joining(), certificate)
                         .toCompletableFuture()
                         .join();
         say(new EncryptionInput.Choose(true));
@@ -66,7 +67,8 @@ class EncryptedJoinTest {
     }
 
     private void say(EncryptionInput input) {
-        assertThat(node.admin.request(input, Optional.empty())).isCompleted();
+        assertThat(node.admin.request(Singletons.ENCRYPTION, input, Optional.empty()))
+                .isCompleted();
     }
 
     private static EncryptionInput tells(ServerName name, String address, char key) {
@@ -103,7 +105,9 @@ class EncryptedJoinTest {
         assertThat(join(token, at("10.0.0.12", KEY)).status()).isEqualTo(200);
 
         assertThat(join(token, at("10.0.0.12", OTHER)).status()).isEqualTo(409);
-        assertThat(node.admin.encryption().of(BRAVO)).map(NodeKey::key).contains(KEY);
+        assertThat(node.admin.state(Singletons.ENCRYPTION).of(BRAVO))
+                .map(NodeKey::key)
+                .contains(KEY);
         assertThat(join(token, at("10.0.0.12", KEY)).status())
                 .as("the same machine, which missed the answer")
                 .isEqualTo(200);
@@ -120,12 +124,15 @@ class EncryptedJoinTest {
                         at("10.0.0.12", "none"))) {
             assertThat(join(token, wrong).status()).as(wrong).isEqualTo(409);
         }
-        assertThat(node.admin.roster.nodes()).hasSize(1);
+        assertThat(node.admin.state(Singletons.MEMBERS).nodes()).hasSize(1);
 
         var named = at("bravo.example.com", KEY) + ", \"keyAddress\": \"10.0.0.12\"";
         assertThat(join(token, named).status()).as("the token is good still").isEqualTo(200);
-        assertThat(node.admin.roster.nodes().getLast().address()).isEqualTo("bravo.example.com");
-        assertThat(node.admin.encryption().of(BRAVO)).map(NodeKey::address).contains("10.0.0.12");
+        assertThat(node.admin.state(Singletons.MEMBERS).nodes().getLast().address())
+                .isEqualTo("bravo.example.com");
+        assertThat(node.admin.state(Singletons.ENCRYPTION).of(BRAVO))
+                .map(NodeKey::address)
+                .contains("10.0.0.12");
     }
 
     @Test

@@ -3,6 +3,7 @@ package dev.belay.feature.membership;
 import static dev.belay.http.ProblemAssert.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.cluster.Singletons;
 import dev.belay.http.TestNode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -37,7 +38,7 @@ class MembershipApiTest {
         var token = one.body().path("token").asText();
         assertThat(token).matches("[0-9a-z]{20,26}");
         assertThat(other.body().path("token").asText()).isNotEqualTo(token);
-        assertThat(node.admin.roster.toString()).doesNotContain(token);
+        assertThat(node.admin.state(Singletons.MEMBERS).toString()).doesNotContain(token);
     }
 
     @Test

@@ -2,7 +2,7 @@ package dev.belay.feature.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.admin.Admin.NodeInfo;
+import dev.belay.admin.NodeInfo;
 import dev.belay.decision.cluster.Votes;
 import dev.belay.model.ServerName;
 import java.util.List;

@@ -80,7 +80,8 @@ public final class KryoCodec {
 
     /** The name under which {@code object} is written. */
     public String manifest(Object object) {
-        return types.manifest(object)
+        return types.written(object)
+                .manifest()
                 .orElseThrow(() ->
                         new IllegalArgumentException(
                                 "%s is not registered. Add it as persisted or message to a KryoTypes class in belay.kryo.types"
@@ -129,7 +130,7 @@ public final class KryoCodec {
         boolean isWhole = false;
         try {
             out.reset();
-            kryo.writeObject(out, object);
+            kryo.writeObject(out, types.written(object).value());
             isWhole = true;
             return out.toBytes();
         } catch (RuntimeException e) {

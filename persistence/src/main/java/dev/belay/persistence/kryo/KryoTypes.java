@@ -1,5 +1,6 @@
 package dev.belay.persistence.kryo;
 
+import java.util.Optional;
 import java.util.function.Function;
 
 /**
@@ -65,6 +66,18 @@ public interface KryoTypes {
          * @param manifest of an {@link #upcast} to the same type, whose parts can be written
          */
         void writtenAs(String manifest, Class<?> type);
+
+        /**
+         * Sends some messages as another record, so that a release's manifest and bytes stay.
+         *
+         * @param form registered as a {@link #part}
+         * @param write empty for all messages that this does not apply to
+         */
+        <W> void sentAs(
+                String manifest,
+                Class<W> form,
+                Function<Object, Optional<W>> write,
+                Function<W, ?> read);
 
         /**
          * Reads an old manifest as its old record, and turns that into the present one.

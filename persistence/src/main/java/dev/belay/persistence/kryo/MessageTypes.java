@@ -4,14 +4,8 @@ import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.decision.cluster.Outlook;
 import dev.belay.decision.server.Detour;
-import dev.belay.entity.AccessEntity;
-import dev.belay.entity.BackupPlanEntity;
 import dev.belay.entity.ClusterEntity;
-import dev.belay.entity.DrillPlanEntity;
-import dev.belay.entity.EncryptionEntity;
-import dev.belay.entity.ImageEntity;
 import dev.belay.entity.Reply;
-import dev.belay.entity.RosterEntity;
 import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;
 import dev.belay.replica.ConsoleLog;
@@ -29,8 +23,8 @@ import dev.belay.server.ServerNode;
 import dev.belay.vm.VmEntity;
 
 /**
- * What the actors of different nodes say to each other: ids 500 to 999. 503 and 504 were in use
- * before the first release, and are not given again.
+ * What the actors of different nodes say to each other: ids 500 to 999. Ids 503, 504, 539, 574, 600
+ * and 610 are retired, and are not given again.
  */
 public final class MessageTypes implements KryoTypes {
     @Override
@@ -46,26 +40,12 @@ public final class MessageTypes implements KryoTypes {
         registry.message(530, "cluster.Request", ClusterEntity.Request.class);
         registry.message(531, "cluster.Offer", ClusterEntity.Offer.class);
         registry.message(532, "cluster.Agreed", ClusterEntity.Agreed.class);
-        registry.message(533, "cluster.Petition", RosterEntity.Petition.class);
-        registry.message(534, "access.Plea", AccessEntity.Plea.class);
         holdingVm(registry, 507, "vm.Signed", VmEntity.Signed.class);
         registry.message(523, "server.Signed", ServerEntity.Signed.class);
         registry.message(529, "cluster.Signed", ClusterEntity.Signed.class);
-        registry.message(539, "cluster.Say", EncryptionEntity.Say.class);
-        registry.message(600, "cluster.ImageWish", ImageEntity.ImageWish.class);
-        registry.message(574, "drill.Say", DrillPlanEntity.Say.class);
-        registry.message(610, "cluster.BackupWord", BackupPlanEntity.BackupWord.class);
         registry.since(
-                2,
-                BackupPlanEntity.BackupWord.class,
-                DrillPlanEntity.Say.class,
-                ImageEntity.ImageWish.class,
-                EncryptionEntity.Say.class,
-                RosterEntity.Petition.class,
-                AccessEntity.Plea.class,
-                VmEntity.Signed.class,
-                ServerEntity.Signed.class,
-                ClusterEntity.Signed.class);
+                2, VmEntity.Signed.class, ServerEntity.Signed.class, ClusterEntity.Signed.class);
+        SingletonRequests.register(registry);
         holdingVm(registry, 535, "entity.Done", Reply.Done.class);
         registry.message(536, "entity.Refused", Reply.Refused.class);
         holdingVm(registry, 540, "node.Order", ServerNode.Order.class);

@@ -28,6 +28,11 @@ final class TypeTable implements KryoTypes.Registry {
     private final Map<String, Reading> readings = new LinkedHashMap<>();
     private final Set<String> persisted = new TreeSet<>();
 
+    private final Map<String, Function<Object, Optional<?>>> sentForms = new LinkedHashMap<>();
+
+    /** What is written for an object. */
+    record Written(Optional<String> manifest, Object value) {}
+
     private TypeTable() {}
 
     static TypeTable of(Collection<? extends KryoTypes> contributors) {
@@ -134,8 +139,29 @@ final class TypeTable implements KryoTypes.Registry {
         earlier.put(type, manifest);
     }
 
+    @Override
+    public <W> void sentAs(
+            String manifest,
+            Class<W> form,
+            Function<Object, Optional<W>> write,
+            Function<W, ?> read) {
+        addReading(
+                manifest, new Reading(form, sent -> read.apply(form.cast(sent)), false, List.of()));
+        sentForms.put(manifest, write::apply);
+    }
+
+    Written written(Object object) {
+        for (var form : sentForms.entrySet()) {
+            var sent = form.getValue().apply(object);
+            if (sent.isPresent()) {
+                return new Written(Optional.of(form.getKey()), sent.get());
+            }
+        }
+        return new Written(manifest(object), object);
+    }
+
     /** The manifest of the oldest form that can say all of this object. */
-    Optional<String> manifest(Object object) {
+    private Optional<String> manifest(Object object) {
         var old = earlier.get(object.getClass());
         return old != null && understanding.needed(object) == ClusterVersion.FIRST
                 ? Optional.of(old)
@@ -144,7 +170,7 @@ final class TypeTable implements KryoTypes.Registry {
 
     /** The first cluster version in which all nodes understand this object. */
     int needed(Object object) {
-        return understanding.needed(object);
+        return understanding.needed(written(object).value());
     }
 
     /** How the class is written, if it is a record that may get more components. */

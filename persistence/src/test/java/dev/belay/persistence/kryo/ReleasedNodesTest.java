@@ -199,7 +199,7 @@ class ReleasedNodesTest {
                     comesBack(from, to, value).ifPresent(why -> wrong.putIfAbsent(name, why));
                 }
             }
-            if (said == 0 && !isNew(type.getValue())) {
+            if (said == 0 && !isNew(name, type.getValue())) {
                 wrong.put(name, "is never said in a way that the other node knows");
             }
         }
@@ -210,12 +210,13 @@ class ReleasedNodesTest {
         return KryoSerializer.codec(Adapter.toTyped(present.system())).needed(value);
     }
 
-    /** Whether the whole type is new. */
-    private static boolean isNew(Class<?> type) throws ReflectiveOperationException {
-        return !released.types().values().stream()
-                .map(Class::getSimpleName)
-                .toList()
-                .contains(type.getSimpleName());
+    /** Whether the whole type is new. It may have been renamed, or moved to another package. */
+    private static boolean isNew(String manifest, Class<?> type)
+            throws ReflectiveOperationException {
+        var known = released.types();
+        var name = type.getName().substring(type.getPackageName().length());
+        return !known.containsKey(manifest)
+                && known.values().stream().noneMatch(old -> old.getName().endsWith(name));
     }
 
     private static Optional<String> comesBack(Node from, Node to, Object value) {

@@ -2,11 +2,12 @@ package dev.belay.feature.vm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.admin.Admin.Console;
+import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmHistory;
 import dev.belay.decision.vm.state.VmState;
+import dev.belay.feature.vm.ConsoleSelection.Console;
 import dev.belay.model.Desired;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
@@ -16,13 +17,11 @@ import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.replica.ConsoleLog;
 import java.time.Instant;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
-class ConsoleLogsTest {
+class ConsoleSelectionTest {
     private static final VmName WEB = new VmName("web");
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");
@@ -35,11 +34,7 @@ class ConsoleLogsTest {
                     .vm();
 
     private static Optional<Console> last(VmState.Present vm, Map<ServerName, ConsoleLog> logs) {
-        return new ConsoleLogs((server, _) ->
-                CompletableFuture.completedFuture(Optional.ofNullable(logs.get(server))))
-                .last(vm, List.of(ALPHA, BRAVO))
-                .toCompletableFuture()
-                .join();
+        return ConsoleSelection.newest(logs, Rights.right(vm).map(RunRight::server));
     }
 
     @Test

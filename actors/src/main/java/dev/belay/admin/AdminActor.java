@@ -1,0 +1,134 @@
+package dev.belay.admin;
+
+import dev.belay.cluster.ClusterVersion;
+import dev.belay.cluster.NodeVersions;
+import dev.belay.decision.Singleton;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.access.Asked;
+import dev.belay.decision.cluster.ClusterInput;
+import dev.belay.decision.cluster.ClusterState;
+import dev.belay.decision.server.ServerInput;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.entity.ClusterEntity;
+import dev.belay.entity.Reply;
+import dev.belay.entity.SingletonEntity;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.server.ServerEntity;
+import dev.belay.server.ServerNode;
+import dev.belay.vm.VmEntity;
+import java.util.function.BiConsumer;
+import java.util.function.ToIntFunction;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.SupervisorStrategy;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
+
+/**
+ * The entry from the API into the actor system; every node has one. It refuses what older nodes
+ * would not understand, and forwards the rest to the entity or server in charge, which replies to
+ * the sender directly. It has no state and never waits.
+ */
+public final class AdminActor {
+    /** Commands never leave their node. */
+    public sealed interface Command {}
+
+    public record ToVm(VmName vm, VmInput.Request input, Asked by, ActorRef<Reply<VmState>> replyTo)
+            implements Command {}
+
+    public record ShowVm(VmName vm, ActorRef<VmEntity.Shown> replyTo) implements Command {}
+
+    public record ToServer(
+            ServerName server,
+            ServerInput.Request input,
+            Asked by,
+            ActorRef<Reply<ServerState>> replyTo)
+            implements Command {}
+
+    public record ToCluster(
+            ClusterInput.Request input, Asked by, ActorRef<Reply<ClusterState>> replyTo)
+            implements Command {}
+
+    public record ToSingleton<I, S>(
+            Singleton<I, ?, S> singleton, SingletonEntity.Request<I, S> request)
+            implements Command {}
+
+    public record QueryServer(ServerName server, ServerNode.Message question) implements Command {}
+
+    private final ClusterSharding sharding;
+    private final NodeVersions versions;
+    private final ToIntFunction<Object> neededVersion;
+    private final BiConsumer<ServerName, ServerNode.Message> servers;
+
+    private AdminActor(
+            ClusterSharding sharding,
+            NodeVersions versions,
+            ToIntFunction<Object> neededVersion,
+            BiConsumer<ServerName, ServerNode.Message> servers) {
+        this.sharding = sharding;
+        this.versions = versions;
+        this.neededVersion = neededVersion;
+        this.servers = servers;
+    }
+
+    /**
+     * @param neededVersion the first cluster version that understands an input
+     */
+    public static Behavior<Command> create(
+            NodeVersions versions,
+            ToIntFunction<Object> neededVersion,
+            BiConsumer<ServerName, ServerNode.Message> servers) {
+        return Behaviors.supervise(
+                        Behaviors.<Command>setup(context ->
+                                Behaviors.receiveMessage(
+                                        new AdminActor(
+                                                        ClusterSharding.get(context.getSystem()),
+                                                        versions,
+                                                        neededVersion,
+                                                        servers)
+                                                ::forward)))
+                .onFailure(SupervisorStrategy.resume());
+    }
+
+    private Behavior<Command> forward(Command command) {
+        // Nodes of the first cluster version do not understand who made a request.
+        boolean signs = versions.cluster() > ClusterVersion.FIRST;
+        switch (command) {
+            case ToVm(var vm, var input, var by, var replyTo) when admits(input, replyTo) -> {
+                var request = new VmEntity.Request(input, replyTo);
+                sharding.entityRefFor(VmEntity.KEY, vm.value())
+                        .tell(signs ? new VmEntity.Signed(by, request) : request);
+            }
+            case ToServer(var server, var input, var by, var replyTo)
+                    when admits(input, replyTo) -> {
+                var request = new ServerEntity.Request(input, replyTo);
+                sharding.entityRefFor(ServerEntity.KEY, server.value())
+                        .tell(signs ? new ServerEntity.Signed(by, request) : request);
+            }
+            case ToCluster(var input, var by, var replyTo) when admits(input, replyTo) -> {
+                var request = new ClusterEntity.Request(input, replyTo);
+                sharding.entityRefFor(ClusterEntity.KEY, ClusterEntity.ID)
+                        .tell(signs ? new ClusterEntity.Signed(by, request) : request);
+            }
+            case ToSingleton<?, ?>(var singleton, var request)
+                    when admits(request.input(), request.replyTo()) ->
+                    sharding.entityRefFor(SingletonEntity.key(singleton.region()), singleton.id())
+                            .tell(request);
+            case ToVm _, ToServer _, ToCluster _, ToSingleton<?, ?> _ -> {} // Refused.
+            case ShowVm(var vm, var replyTo) ->
+                    sharding.entityRefFor(VmEntity.KEY, vm.value())
+                            .tell(new VmEntity.Show(replyTo));
+            case QueryServer(var server, var question) -> servers.accept(server, question);
+        }
+        return Behaviors.same();
+    }
+
+    /** Replies with a refusal if the cluster version does not allow the input. */
+    private <S> boolean admits(Object input, ActorRef<Reply<S>> replyTo) {
+        var refusal = versions.refusal(neededVersion.applyAsInt(input));
+        refusal.ifPresent(why -> replyTo.tell(Reply.conflict(why)));
+        return refusal.isEmpty();
+    }
+}

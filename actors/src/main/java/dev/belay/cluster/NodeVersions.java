@@ -1,0 +1,80 @@
+package dev.belay.cluster;
+
+import dev.belay.model.ServerName;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.IntSupplier;
+import java.util.stream.Collectors;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.cluster.Member;
+import org.apache.pekko.cluster.MemberStatus;
+import org.apache.pekko.cluster.typed.Cluster;
+
+/** Which builds the nodes run, and what the cluster version therefore allows. */
+public record NodeVersions(ActorSystem<?> system, NodeDirectory directory, IntSupplier version) {
+    /** Returns the cluster version. */
+    public int cluster() {
+        return version.getAsInt();
+    }
+
+    /** Why the cluster cannot do yet what needs this version; empty: it can. */
+    public Optional<String> refusal(int needed) {
+        int version = cluster();
+        if (needed <= version) {
+            return Optional.empty();
+        }
+        var builds = builds();
+        var lacking = VersionRise.lacking(version, names(), builds);
+        return Optional.of(
+                lacking.isEmpty()
+                        ? "All nodes have Belay %s, but the update is not finalized yet. Wait a few minutes, or run belay update --finish"
+                                .formatted(Build.own().release())
+                        : behind(lacking, builds));
+    }
+
+    /** Names the nodes that keep the cluster from its next version. */
+    public static String behind(List<ServerName> lacking, Map<ServerName, Build> builds) {
+        return lacking.stream()
+                .map(node -> {
+                    var build = builds.get(node);
+                    if (build == null) {
+                        return node + " is unreachable";
+                    }
+                    return node
+                            + " has "
+                            + (build.release().isEmpty() ? "an older version" : build.release());
+                })
+                .collect(
+                        Collectors.joining(
+                                ", ",
+                                "This requires Belay %s on all nodes: "
+                                        .formatted(Build.own().release()),
+                                ""));
+    }
+
+    public List<ServerName> names() {
+        return directory.nodes().stream().map(NodeDirectory.Node::name).toList();
+    }
+
+    /** Those of the nodes that are up and answer. */
+    public Map<ServerName, Build> builds() {
+        var cluster = Cluster.get(system).state();
+        var builds = new HashMap<ServerName, Build>();
+        for (var member : cluster.getMembers()) {
+            if (isUp(member) && !cluster.getUnreachable().contains(member)) {
+                member.address()
+                        .getHost()
+                        .flatMap(directory::at)
+                        .ifPresent(node ->
+                                builds.put(node.name(), Build.of(member.appVersion().version())));
+            }
+        }
+        return builds;
+    }
+
+    private static boolean isUp(Member member) {
+        return member.status() == MemberStatus.up() || member.status() == MemberStatus.weaklyUp();
+    }
+}

@@ -1,0 +1,109 @@
+package dev.belay.cluster;
+
+import dev.belay.decision.Singleton;
+import dev.belay.decision.access.AccessEvent;
+import dev.belay.decision.access.AccessInput;
+import dev.belay.decision.access.AccessLife;
+import dev.belay.decision.access.Accounts;
+import dev.belay.decision.backup.BackupPlanEvent;
+import dev.belay.decision.backup.BackupPlanInput;
+import dev.belay.decision.backup.BackupPlanLife;
+import dev.belay.decision.backup.BackupPlans;
+import dev.belay.decision.drill.plan.DrillPlan;
+import dev.belay.decision.drill.plan.DrillPlanEvent;
+import dev.belay.decision.drill.plan.DrillPlanInput;
+import dev.belay.decision.drill.plan.DrillPlanLife;
+import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.encryption.EncryptionEvent;
+import dev.belay.decision.encryption.EncryptionInput;
+import dev.belay.decision.encryption.EncryptionLife;
+import dev.belay.decision.image.ImageEvent;
+import dev.belay.decision.image.ImageInput;
+import dev.belay.decision.image.ImageLife;
+import dev.belay.decision.image.Images;
+import dev.belay.decision.membership.MemberList;
+import dev.belay.decision.membership.MembershipEvent;
+import dev.belay.decision.membership.MembershipInput;
+import dev.belay.decision.membership.MembershipLife;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** The singletons. Every node hosts their entities and keeps a copy of their states. */
+public final class Singletons {
+    /** The region for all new singletons: another one would cost every node memory and messages. */
+    public static final String SHARED_REGION = "cluster";
+
+    public static final Singleton<MembershipInput, MembershipEvent, MemberList> MEMBERS =
+            new Singleton<>(
+                    "roster",
+                    "nodes",
+                    MembershipEvent.class,
+                    MemberList.NEW,
+                    MembershipLife::decide,
+                    MembershipLife::apply);
+    public static final Singleton<AccessInput, AccessEvent, Accounts> ACCOUNTS =
+            new Singleton<>(
+                    "access",
+                    "accounts",
+                    AccessEvent.class,
+                    Accounts.NEW,
+                    AccessLife::decide,
+                    AccessLife::apply);
+    public static final Singleton<EncryptionInput, EncryptionEvent, Encryption> ENCRYPTION =
+            new Singleton<>(
+                    SHARED_REGION,
+                    "encryption",
+                    EncryptionEvent.class,
+                    Encryption.NEW,
+                    EncryptionLife::decide,
+                    EncryptionLife::apply);
+    public static final Singleton<ImageInput, ImageEvent, Images> IMAGES =
+            new Singleton<>(
+                    SHARED_REGION,
+                    "images",
+                    ImageEvent.class,
+                    Images.NEW,
+                    ImageLife::decide,
+                    ImageLife::apply);
+    public static final Singleton<DrillPlanInput, DrillPlanEvent, DrillPlan> DRILLS =
+            new Singleton<>(
+                    SHARED_REGION,
+                    "drills",
+                    DrillPlanEvent.class,
+                    DrillPlan.NEW,
+                    DrillPlanLife::decide,
+                    DrillPlanLife::apply);
+    public static final Singleton<BackupPlanInput, BackupPlanEvent, BackupPlans> BACKUPS =
+            new Singleton<>(
+                    SHARED_REGION,
+                    "backups",
+                    BackupPlanEvent.class,
+                    BackupPlans.NEW,
+                    BackupPlanLife::decide,
+                    BackupPlanLife::apply);
+
+    public static final List<Singleton<?, ?, ?>> ALL =
+            List.of(MEMBERS, ACCOUNTS, ENCRYPTION, IMAGES, DRILLS, BACKUPS);
+
+    private final Map<String, Object> states = new ConcurrentHashMap<>();
+
+    /** Returns this copy of a singleton's state. */
+    @SuppressWarnings("unchecked") // Only apply stores a state, under its singleton's ID.
+    public <S> S state(Singleton<?, ?, S> singleton) {
+        return (S) states.getOrDefault(singleton.id(), singleton.empty());
+    }
+
+    /** Applies an event to the singleton that it belongs to, if any. One thread calls this. */
+    public void apply(Object event) {
+        ALL.forEach(singleton -> apply(singleton, event));
+    }
+
+    private <E, S> void apply(Singleton<?, E, S> singleton, Object event) {
+        if (singleton.events().isInstance(event)) {
+            states.put(
+                    singleton.id(),
+                    singleton.apply().apply(state(singleton), singleton.events().cast(event)));
+        }
+    }
+}

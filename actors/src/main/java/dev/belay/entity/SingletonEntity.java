@@ -1,0 +1,81 @@
+package dev.belay.entity;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Singleton;
+import dev.belay.decision.access.Asked;
+import dev.belay.entity.ClusterEntity.Message;
+
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
+import org.apache.pekko.persistence.typed.javadsl.Effect;
+
+/** Runs the rules of a {@link Singleton}, on any voter. */
+public final class SingletonEntity<I, E, S> extends DecidingEntity<Message, I, E, S, Void> {
+    /**
+     * The sender waits for the outcome.
+     *
+     * @param by who made the request; empty: Belay itself
+     */
+    public record Request<I, S>(I input, Optional<Asked> by, ActorRef<Reply<S>> replyTo)
+            implements Message {}
+
+    private final Singleton<I, E, S> singleton;
+
+    private SingletonEntity(Shell<Message> shell, Singleton<I, E, S> singleton) {
+        super(shell, "cluster", singleton.id());
+        this.singleton = singleton;
+    }
+
+    public static <I, E, S> Behavior<Message> create(Singleton<I, E, S> singleton) {
+        return supervised(shell -> new SingletonEntity<>(shell, singleton));
+    }
+
+    public static EntityTypeKey<Message> key(String region) {
+        return EntityTypeKey.create(Message.class, region);
+    }
+
+    @Override
+    public S emptyState() {
+        return singleton.empty();
+    }
+
+    @Override
+    protected S apply(S state, E event) {
+        return singleton.apply().apply(state, event);
+    }
+
+    @Override
+    protected List<Void> pending(S state) {
+        return List.of();
+    }
+
+    @Override
+    protected Decision<E, Void> decide(S state, I input) {
+        return singleton.rules().decide(state, Instant.now(), input);
+    }
+
+    @Override
+    @SuppressWarnings("unchecked") // Senders address an entity by its typed Singleton.
+    protected Effect<Object, S> onMessage(S state, Message message) {
+        if (!(message instanceof Request<?, ?>)) {
+            return Effect().unhandled();
+        }
+        var request = (Request<I, S>) message;
+        return onBehalfOf(request.by(), () -> run(state, request.input(), request.replyTo()::tell));
+    }
+
+    @Override
+    protected void carryOut(Void action) {
+        throw new IllegalArgumentException("This entity has no actions");
+    }
+
+    /** The whole state would make every log line too long. */
+    @Override
+    protected String brief(Object value) {
+        return singleton.empty().getClass().isInstance(value) ? singleton.id() : value.toString();
+    }
+}

@@ -1,0 +1,25 @@
+package dev.belay.feature.access;
+
+import dev.belay.feature.Feature;
+import dev.belay.feature.NodeContext;
+import dev.belay.http.ApiContext;
+import dev.belay.http.Resource;
+import dev.belay.os.PeriodicTask;
+import java.time.Instant;
+import java.util.List;
+
+/** Wires up users, tokens and sessions. */
+public final class AccessFeature {
+    private AccessFeature() {}
+
+    public static Feature of(NodeContext node, AccountCache accounts) {
+        node.notices().add(() -> node.model().expiringTokens(Instant.now()));
+        return new Feature(
+                api -> resources(api, accounts),
+                new PeriodicTask("known-accounts", "record that accounts exist", accounts::look));
+    }
+
+    public static List<Resource> resources(ApiContext api, AccountStore accounts) {
+        return List.of(new AccessResource(api, accounts), new SessionResource(api, accounts));
+    }
+}

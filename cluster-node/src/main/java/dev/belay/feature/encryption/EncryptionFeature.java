@@ -1,0 +1,27 @@
+package dev.belay.feature.encryption;
+
+import dev.belay.feature.Feature;
+import dev.belay.feature.NodeContext;
+import dev.belay.http.ApiContext;
+import dev.belay.http.Resource;
+import dev.belay.os.PeriodicTask;
+import dev.belay.tunnel.Tunnel;
+import java.util.List;
+
+/** Wires up the encryption of cluster traffic. */
+public final class EncryptionFeature {
+    private EncryptionFeature() {}
+
+    public static Feature of(NodeContext node, Tunnel tunnel) {
+        return new Feature(
+                EncryptionFeature::resources,
+                new PeriodicTask(
+                        "encryption",
+                        "apply the encryption settings",
+                        new EncryptionSync(node, tunnel)::look));
+    }
+
+    public static List<Resource> resources(ApiContext api) {
+        return List.of(new EncryptionResource(api));
+    }
+}

@@ -1,0 +1,64 @@
+package dev.belay.feature.image;
+
+import dev.belay.cluster.Singletons;
+import dev.belay.decision.access.Asked;
+import dev.belay.decision.image.ImageInput;
+import dev.belay.decision.image.Images;
+import dev.belay.entity.Reply;
+import dev.belay.feature.NodeContext;
+import dev.belay.model.ClusterImage;
+import dev.belay.os.Failures;
+import dev.belay.replica.HypervisorException;
+import dev.belay.server.GuestStreams;
+import java.time.Instant;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+
+/** Copies a file into this server's image store, then records the image in the cluster log. */
+record ImageImport(NodeContext node) implements ImageResource.Importer {
+    @Override
+    public CompletionStage<Reply<GuestStreams>> add(String name, String file, Asked by) {
+        var refusal = node.reader().versionRefusal(ImageFeature.SINCE);
+        if (refusal.isPresent() || node.hypervisor().isEmpty()) {
+            return CompletableFuture.completedFuture(
+                    Reply.conflict(
+                            refusal.orElse(
+                                    "%s is a witness and does not store images. Send the request to a server that has the file"
+                                            .formatted(node.settings().self().name()))));
+        }
+        return node.hypervisor()
+                .get()
+                .images()
+                .add(name, file, image -> record(image, by))
+                .<Reply<GuestStreams>>thenApply(line -> new Reply.Done<>(GuestStreams.here(line)))
+                .exceptionallyCompose(thrown ->
+                        Failures.unwrap(thrown) instanceof HypervisorException why
+                                ? CompletableFuture.completedFuture(
+                                        Reply.conflict(String.valueOf(why.getMessage())))
+                                : CompletableFuture.failedFuture(thrown));
+    }
+
+    /** Returns why the cluster refused the image. Blocks. */
+    private Optional<String> record(ClusterImage image, Asked by) {
+        var now = new Asked(Instant.now(), by.who(), by.from(), by.with(), by.what());
+        try {
+            var reply =
+                    node.entities()
+                            .request(
+                                    Singletons.IMAGES,
+                                    new ImageInput.AddImage(image),
+                                    Optional.of(now))
+                            .toCompletableFuture()
+                            .join();
+            return reply instanceof Reply.Refused<Images>(_, var why)
+                    ? Optional.of(why)
+                    : Optional.empty();
+        } catch (CompletionException e) {
+            throw new HypervisorException(
+                    "The cluster did not respond, so the image may or may not have been added. Check before you retry: belay image list",
+                    false);
+        }
+    }
+}

@@ -1,0 +1,105 @@
+package dev.belay.feature.membership;
+
+import dev.belay.config.HostAddress;
+import dev.belay.decision.membership.NodeRemoval;
+import dev.belay.decision.server.ServerState;
+import dev.belay.feature.Feature;
+import dev.belay.feature.NodeContext;
+import dev.belay.http.ApiContext;
+import dev.belay.http.Endpoint;
+import dev.belay.http.Resource;
+import dev.belay.os.PeriodicTask;
+import dev.belay.tls.Fingerprint;
+import dev.belay.tls.SelfSignedCertificate;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Wires up adding and removing nodes. */
+public final class MembershipFeature {
+    private static final Logger LOG = LoggerFactory.getLogger(MembershipFeature.class);
+
+    private MembershipFeature() {}
+
+    /**
+     * @param restart ends this process at once, to start again with another vote
+     * @param leave ends this process for good
+     */
+    public static Feature of(NodeContext node, Runnable restart, Runnable leave) {
+        var voters =
+                new VoterReconciler(
+                        node.model(), node.journal(), node.settings().number("journal.port"));
+        return new Feature(
+                api -> resources(api, members(node)),
+                node.settings()
+                        .roster()
+                        .map(saved ->
+                                List.of(
+                                        new PeriodicTask(
+                                                "membership",
+                                                "track cluster membership",
+                                                new MembershipSync(node, saved, restart, leave)
+                                                        ::look),
+                                        new PeriodicTask(
+                                                "voters", "update the voting nodes", voters::look)))
+                        .orElse(List.of()));
+    }
+
+    public static List<Resource> resources(ApiContext api, MembershipResource.Members members) {
+        return List.of(new MembershipResource(api, members));
+    }
+
+    private static MembershipResource.Members members(NodeContext node) {
+        var model = node.model();
+        return new MembershipResource.Members(
+                node.settings().roster().isPresent(),
+                name ->
+                        new NodeRemoval(
+                                        name,
+                                        name.equals(node.settings().self().name())
+                                                || model.isReachable(name),
+                                        node.journal().isOnlyVoter(name.value()),
+                                        node.reader().view().votes(),
+                                        model.server(name).orElseGet(ServerState.Unknown::new),
+                                        model.runsVms(name))
+                                .refusal(node.reader().vms()));
+    }
+
+    /** Opens the port at which machines join, and returns the fingerprint of its certificate. */
+    public static Optional<Fingerprint> openJoinPort(NodeContext node, Endpoint endpoint) {
+        var settings = node.settings();
+        var address = HostAddress.alone(settings.self().address());
+        int port = settings.number("cluster.join-port");
+        SelfSignedCertificate certificate;
+        try {
+            certificate =
+                    SelfSignedCertificate.in(
+                            settings.dataDir(),
+                            settings.self().name().value(),
+                            address,
+                            Instant.now());
+        } catch (IOException e) {
+            LOG.error("cannot accept join requests: {}", e.toString());
+            return Optional.empty();
+        }
+        JoinPort.open(
+                        node.system(),
+                        address,
+                        port,
+                        new MembershipResource(node.api(endpoint), members(node)),
+                        certificate)
+                .whenComplete((_, failure) -> {
+                    if (failure != null) {
+                        LOG.error(
+                                "cannot accept join requests on {} port {} (belay.cluster.join-port): {}",
+                                address,
+                                port,
+                                failure.toString());
+                    }
+                });
+        return Optional.of(certificate.fingerprint());
+    }
+}

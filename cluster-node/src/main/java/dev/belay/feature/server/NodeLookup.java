@@ -1,0 +1,41 @@
+package dev.belay.feature.server;
+
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.NodeInfo;
+import dev.belay.http.Problem.Code;
+import dev.belay.http.ProblemException;
+import dev.belay.input.Fields;
+import java.util.Comparator;
+import java.util.stream.Stream;
+
+/** Finds the node that a request names, or throws the problem that there is none. */
+public record NodeLookup(ClusterReader reader) {
+    public NodeInfo server(String name) {
+        var node = node(name);
+        if (!node.role().equals("server")) {
+            throw new ProblemException(
+                    Code.SERVER_NOT_FOUND,
+                    "Node '%s' is a witness and does not run VMs.".formatted(name),
+                    "Specify a server. List servers: belay server list, or GET /api/v1/servers.");
+        }
+        return node;
+    }
+
+    NodeInfo node(String name) {
+        return nodes().filter(node -> node.name().value().equals(name))
+                .findFirst()
+                .orElseThrow(() ->
+                        new ProblemException(
+                                Code.SERVER_NOT_FOUND,
+                                "There is no server or witness named '%s' in the cluster."
+                                        .formatted(Fields.shown(name)),
+                                "Cluster nodes: "
+                                        + String.join(
+                                                ", ", nodes().map(n -> n.name().value()).toList())
+                                        + "."));
+    }
+
+    Stream<NodeInfo> nodes() {
+        return reader.nodes().stream().sorted(Comparator.comparing(node -> node.name().value()));
+    }
+}

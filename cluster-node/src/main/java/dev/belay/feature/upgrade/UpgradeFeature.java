@@ -1,0 +1,48 @@
+package dev.belay.feature.upgrade;
+
+import dev.belay.cluster.QemuBuilds;
+import dev.belay.feature.Feature;
+import dev.belay.feature.NodeContext;
+import dev.belay.http.ApiContext;
+import dev.belay.http.Resource;
+import dev.belay.installed.InstalledVersions;
+import dev.belay.os.PeriodicTask;
+import dev.belay.replica.ServerLook;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.IntConsumer;
+import java.util.function.Supplier;
+
+/** Wires up the cluster version, and the cleanup of installed versions. */
+public final class UpgradeFeature {
+    private UpgradeFeature() {}
+
+    /**
+     * @param remember notes in the data directory that builds without this version are too old
+     */
+    public static Feature of(NodeContext node, IntConsumer remember) {
+        var upgrader =
+                new VersionUpgrader(
+                        node.versions(),
+                        node.journal(),
+                        node.settings().duration("cluster.version-after"),
+                        () -> !node.model().vms().isEmpty(),
+                        node.settings().lifelines().node(),
+                        remember);
+        var tasks = new ArrayList<PeriodicTask>();
+        tasks.add(new PeriodicTask("versions", "check node versions", upgrader::look));
+        var qemus = node.hypervisor().map(ServerLook::qemuBuilds).orElse(QemuBuilds.NONE);
+        InstalledVersions.here()
+                .ifPresent(installed ->
+                        tasks.add(
+                                OldVersionCleanup.task(installed, node.journal()::version, qemus)));
+        return new Feature(
+                api -> resources(api, upgrader, node.model().backupHistory()::clusterId), tasks);
+    }
+
+    public static List<Resource> resources(
+            ApiContext api, Upgrade upgrade, Supplier<Optional<String>> clusterId) {
+        return List.of(new VersionResource(api, upgrade, clusterId));
+    }
+}

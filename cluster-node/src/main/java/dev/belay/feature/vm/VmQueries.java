@@ -1,0 +1,149 @@
+package dev.belay.feature.vm;
+
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.ServerQueries;
+import dev.belay.decision.cluster.Outlook;
+import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.entity.Reply;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmSpec;
+import dev.belay.replica.ConsoleLog;
+import dev.belay.replica.DiskFile;
+import dev.belay.replica.Fitness;
+import dev.belay.replica.GuestDoor;
+import dev.belay.replica.LockstepFigures;
+import dev.belay.server.GuestStreams;
+import dev.belay.server.ServerDesk;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
+
+/** What only the servers know about VMs. */
+public record VmQueries(ClusterReader reader, ServerQueries servers) {
+    /** The first cluster version whose servers report guest clocks and open streams to guests. */
+    private static final int GUEST_ACCESS_SINCE = 2;
+
+    /** Figures only add to an answer, so it does not wait long for them. */
+    private static final Duration FIGURES_TIMEOUT = Duration.ofMillis(500);
+
+    private static final Duration CONSOLE_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(8);
+    private static final Fitness SILENT =
+            new Fitness(
+                    List.of("no response within %d s".formatted(ServerQueries.TIMEOUT.toSeconds())),
+                    List.of(),
+                    Map.of());
+
+    /** Returns what each reachable server has against a specification. */
+    CompletionStage<Map<ServerName, Fitness>> check(VmSpec spec) {
+        var asked = servers.reachable();
+        return servers.<Fitness>askEach(
+                        asked,
+                        replyTo -> new ServerDesk.Check(spec, replyTo),
+                        ServerQueries.TIMEOUT)
+                .thenApply(answers ->
+                        asked.stream()
+                                .collect(
+                                        Collectors.toMap(
+                                                server -> server,
+                                                server -> answers.getOrDefault(server, SILENT))));
+    }
+
+    /** Returns the files of mirrored disks on each server that answers. */
+    CompletionStage<Map<ServerName, List<DiskFile>>> diskFiles() {
+        return servers.askAll(ServerDesk.ListDisks::new)
+                .thenApply(answers ->
+                        answers.entrySet().stream()
+                                .collect(
+                                        Collectors.toMap(
+                                                Map.Entry::getKey,
+                                                answer -> answer.getValue().files())));
+    }
+
+    /** Returns why the server kept the file; empty: it is gone. */
+    CompletionStage<Optional<String>> remove(ServerName server, DiskFile file) {
+        return servers.<ServerDesk.DiskRemoved>ask(
+                        server, replyTo -> new ServerDesk.RemoveDisk(file, replyTo), REMOVE_TIMEOUT)
+                .thenApply(ServerDesk.DiskRemoved::refusal);
+    }
+
+    /** Returns what lockstep costs the VM; empty if it is not in lockstep. */
+    CompletionStage<Optional<LockstepFigures>> lockstep(Present vm) {
+        return this.<ServerDesk.Measured>askPrimary(
+                        vm, replyTo -> new ServerDesk.Measure(vm.vm().spec().name(), replyTo))
+                .thenApply(answer -> answer.flatMap(ServerDesk.Measured::figures));
+    }
+
+    /**
+     * Returns the time that a guest in lockstep has lost because its agent does not set the clock.
+     */
+    CompletionStage<Optional<Duration>> clockLag(Present vm) {
+        var spec = vm.vm().spec();
+        if (!spec.guestAgent() || reader.versionRefusal(GUEST_ACCESS_SINCE).isPresent()) {
+            return CompletableFuture.completedFuture(Optional.empty());
+        }
+        return this.<ServerDesk.ClockTold>askPrimary(
+                        vm, replyTo -> new ServerDesk.AskClock(spec.name(), replyTo))
+                .thenApply(answer -> answer.flatMap(ServerDesk.ClockTold::lag));
+    }
+
+    private <A> CompletionStage<Optional<A>> askPrimary(
+            Present vm, ServerQueries.Question<A> question) {
+        List<ServerName> primary =
+                vm instanceof VmState.Lockstep pair ? List.of(pair.primary().server()) : List.of();
+        return servers.askEach(primary, question, FIGURES_TIMEOUT)
+                .thenApply(answers -> answers.values().stream().findFirst());
+    }
+
+    /** Returns the servers' estimates for those of the VMs that are starting or syncing. */
+    CompletionStage<Outlook> outlook(Collection<Present> vms) {
+        var busy =
+                vms.stream()
+                        .filter(vm ->
+                                vm instanceof VmState.Starting || vm instanceof VmState.Copying)
+                        .flatMap(vm -> Rights.right(vm).stream())
+                        .map(RunRight::server)
+                        .collect(Collectors.toSet());
+        return servers.askEach(busy, ServerDesk.AskOutlook::new, FIGURES_TIMEOUT)
+                .thenApply(answers ->
+                        answers.values().stream()
+                                .map(ServerDesk.OutlookTold::outlook)
+                                .reduce(Outlook.NONE, Outlook::and));
+    }
+
+    /** Reads the console from the server that runs the VM, or else from the last that did. */
+    CompletionStage<Optional<ConsoleSelection.Console>> console(Present vm) {
+        return servers.<ServerDesk.ConsoleRead>askEach(
+                        servers.reachable(),
+                        replyTo -> new ServerDesk.ReadConsole(vm.vm().spec().name(), replyTo),
+                        CONSOLE_TIMEOUT)
+                .thenApply(answers -> {
+                    var logs = new HashMap<ServerName, ConsoleLog>();
+                    answers.forEach((server, answer) ->
+                            answer.log().ifPresent(log -> logs.put(server, log)));
+                    return ConsoleSelection.newest(logs, Rights.right(vm).map(RunRight::server));
+                });
+    }
+
+    /** Opens a stream to the guest, on whichever server runs it. */
+    public CompletionStage<Reply<GuestStreams>> open(Present vm, GuestDoor door) {
+        var name = vm.vm().spec().name();
+        var right = Rights.right(vm);
+        var refusal = reader.versionRefusal(GUEST_ACCESS_SINCE);
+        return refusal.isPresent() || right.isEmpty()
+                ? CompletableFuture.completedFuture(
+                        Reply.conflict(refusal.orElse("VM '%s' is not running".formatted(name))))
+                : servers.open(
+                        right.get().server(),
+                        replyTo -> new ServerDesk.OpenGuest(name, door, replyTo));
+    }
+}

@@ -1,0 +1,211 @@
+package dev.belay.http;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
+import dev.belay.decision.access.Role;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.apache.pekko.http.javadsl.model.HttpMethod;
+import org.apache.pekko.http.javadsl.model.HttpMethods;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+import org.apache.pekko.http.javadsl.server.AllDirectives;
+import org.apache.pekko.http.javadsl.server.Rejections;
+import org.apache.pekko.http.javadsl.server.Route;
+
+/**
+ * All routes of the API. {@code openapi.yaml} gives each one its method, path and {@code x-role},
+ * and a {@link Resource} gives it a handler. A node does not start unless the two match, so no
+ * route is undocumented or unprotected.
+ */
+public final class RouteTable extends AllDirectives {
+    private static final String BASE = "/api/v1";
+    private static final String FOR_ANYBODY = "anybody";
+
+    /** A change here is the caller's own, or is checked against their VMs. */
+    private static final Set<String> OF_PEOPLE = Set.of("vms", "session");
+
+    private static final List<Operation> OPERATIONS = read();
+
+    private final Map<String, Function<HttpRequest, Route>> handlers = new HashMap<>();
+
+    /**
+     * One operation of the OpenAPI document.
+     *
+     * @param path its parts; one in braces stands for any name
+     * @param role the least that may call it; empty: anybody may, also a stranger
+     * @param isOfOneVm whether the path names the VM that it is about
+     */
+    public record Operation(
+            String id,
+            HttpMethod method,
+            List<String> path,
+            Optional<Role> role,
+            boolean isOfOneVm) {
+        private boolean isAt(List<String> asked) {
+            if (path.size() != asked.size()) {
+                return false;
+            }
+            for (int i = 0; i < path.size(); i++) {
+                if (!path.get(i).startsWith("{") && !path.get(i).equals(asked.get(i))) {
+                    return false;
+                }
+            }
+            return true;
+        }
+
+        /** Whether it changes something that is not of certain VMs. */
+        public boolean isOfWholeCluster() {
+            return !method.equals(HttpMethods.GET) && !OF_PEOPLE.contains(path.get(2));
+        }
+
+        public boolean isForAnybody() {
+            return role.isEmpty();
+        }
+    }
+
+    /**
+     * @throws IllegalStateException if the handlers are not exactly those of the OpenAPI document
+     */
+    RouteTable(List<Resource> resources) {
+        resources.forEach(resource -> resource.register(this));
+        var missing =
+                OPERATIONS.stream()
+                        .map(Operation::id)
+                        .filter(id -> !handlers.containsKey(id))
+                        .toList();
+        if (!missing.isEmpty()) {
+            throw new IllegalStateException(
+                    "These operations of openapi.yaml have no handler: " + missing);
+        }
+    }
+
+    public void on(
+            String operationId, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
+        onStream(
+                operationId,
+                request ->
+                        completeWithFuture(
+                                HttpApi.caught(() -> handler.apply(request))
+                                        .exceptionally(thrown -> HttpApi.answer(request, thrown))));
+    }
+
+    /** Adds a handler that gets the {@code {name}} in the path. */
+    public void onNamed(
+            String operationId,
+            BiFunction<String, HttpRequest, CompletionStage<HttpResponse>> handler) {
+        on(operationId, request -> handler.apply(name(request), request));
+    }
+
+    /** Adds a handler that negotiates its content type. */
+    public void onStream(String operationId, Function<HttpRequest, Route> handler) {
+        if (OPERATIONS.stream().noneMatch(operation -> operation.id().equals(operationId))) {
+            throw new IllegalStateException(
+                    "openapi.yaml has no operation " + operationId + " with an x-role");
+        }
+        if (handlers.put(operationId, handler) != null) {
+            throw new IllegalStateException("Operation " + operationId + " has two handlers");
+        }
+    }
+
+    /** Calls the request's handler, or rejects its path or method. */
+    Route dispatch(Optional<Operation> operation, HttpRequest request) {
+        var path = request.getUri().getPathString();
+        if (path.endsWith("/") || path.contains("//")) {
+            return reject();
+        }
+        return operation
+                .map(found -> handlers.get(found.id()))
+                .map(handler -> handler.apply(request))
+                .orElseGet(() ->
+                        at(request)
+                                .map(other -> reject(Rejections.method(other.method())))
+                                .reduce(reject(), (one, other) -> concat(one, other)));
+    }
+
+    static Optional<Operation> find(HttpRequest request) {
+        return at(request)
+                .filter(operation -> operation.method().equals(request.method()))
+                .findFirst();
+    }
+
+    /** Returns the paths that have no parameter. */
+    static List<String> fixedPaths() {
+        return OPERATIONS.stream()
+                .map(operation -> "/" + String.join("/", operation.path()))
+                .filter(path -> !path.contains("{"))
+                .distinct()
+                .toList();
+    }
+
+    private static Stream<Operation> at(HttpRequest request) {
+        var path = path(request);
+        return OPERATIONS.stream().filter(operation -> operation.isAt(path));
+    }
+
+    private static List<Operation> read() {
+        try (var document = RouteTable.class.getResourceAsStream("openapi.yaml")) {
+            return new YAMLMapper()
+                    .readTree(Objects.requireNonNull(document))
+                    .path("paths")
+                    .propertyStream()
+                    .flatMap(path ->
+                            path.getValue()
+                                    .propertyStream()
+                                    .filter(one -> one.getValue().has("x-role"))
+                                    .map(one ->
+                                            operation(path.getKey(), one.getKey(), one.getValue())))
+                    .toList();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private static Operation operation(String path, String method, JsonNode described) {
+        var role = described.path("x-role").asText();
+        return new Operation(
+                described.path("operationId").asText(),
+                HttpMethods.lookup(method.toUpperCase(Locale.ROOT)).orElseThrow(),
+                parts(List.of((BASE + path).split("/"))),
+                role.equals(FOR_ANYBODY)
+                        ? Optional.empty()
+                        : Optional.of(Role.valueOf(role.toUpperCase(Locale.ROOT))),
+                path.startsWith("/vms/{name}"));
+    }
+
+    /** Returns the parameter at the end of a path that has two. */
+    public static String lastSegment(HttpRequest request) {
+        return path(request).getLast();
+    }
+
+    private static List<String> parts(Iterable<String> path) {
+        var parts = new ArrayList<String>();
+        path.forEach(part -> {
+            if (!part.isEmpty()) {
+                parts.add(part);
+            }
+        });
+        return List.copyOf(parts);
+    }
+
+    /** The name in a path that has one, decoded as the routes have it. */
+    public static String name(HttpRequest request) {
+        return path(request).get(3);
+    }
+
+    private static List<String> path(HttpRequest request) {
+        return parts(request.getUri().pathSegments());
+    }
+}
