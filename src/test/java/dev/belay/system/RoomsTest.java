@@ -85,6 +85,8 @@ class RoomsTest {
         assertLayers(
                 "dev.belay",
                 ".",
+                "bench chaos",
+                "explore judge programs",
                 "lab doctor setup",
                 "node",
                 "feature",
@@ -95,8 +97,8 @@ class RoomsTest {
                 "input persistence",
                 "admin",
                 "vm server",
-                "entity cluster",
                 "replica",
+                "entity cluster",
                 "os decision",
                 "model");
     }

@@ -11,21 +11,14 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.regex.Pattern;
 
-/** Whether each setting is one that there is, stands where it is read, and has a value to use. */
-final class KeyCheck {
+/**
+ * Whether each setting is one that there is, stands where it is read, and has a value to use.
+ *
+ * @param whole the file with all defaults and what the environment says
+ */
+record KeyCheck(Config whole, ConfigErrors mistakes) {
     private static final String BELAY = "belay";
     private static final String PEKKO = "pekko";
-
-    private final Config whole;
-    private final ConfigErrors mistakes;
-
-    /**
-     * @param whole the file with all defaults and what the environment says
-     */
-    KeyCheck(Config whole, ConfigErrors mistakes) {
-        this.whole = whole;
-        this.mistakes = mistakes;
-    }
 
     /**
      * Refuses what stands outside of {@code belay { }}, where nobody reads it. Settings of

@@ -13,19 +13,12 @@ import java.util.function.Function;
 /**
  * Whether others reach this node under the name that it has for an address. Debian's installer
  * writes 127.0.1.1 beside a machine's own name in /etc/hosts, so it means itself by it.
+ *
+ * @param lookup what this machine takes a name for; empty: it does not know, or not in time
  */
-final class NameResolutionCheck {
+record NameResolutionCheck(Function<String, Optional<InetAddress>> lookup) {
     /** Names in /etc/hosts are found at once. For all others a lease does not wait. */
     private static final Duration PATIENCE = Duration.ofMillis(200);
-
-    private final Function<String, Optional<InetAddress>> lookup;
-
-    /**
-     * @param lookup what this machine takes a name for; empty: it does not know, or not in time
-     */
-    NameResolutionCheck(Function<String, Optional<InetAddress>> lookup) {
-        this.lookup = lookup;
-    }
 
     static Optional<InetAddress> quickly(String name) {
         return CompletableFuture.supplyAsync(() -> find(name), Thread::startVirtualThread)

@@ -20,7 +20,7 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /** Reads {@code belay.cluster.nodes}, which is the same on all nodes, and which of them this is. */
-final class NodeList {
+record NodeList(Config config, ConfigErrors mistakes) {
     private static final String NODES = "belay.cluster.nodes";
     private static final String SELF = "belay.node.name";
 
@@ -36,14 +36,6 @@ final class NodeList {
 
     /** An entry with the line where it begins. */
     private record Entry(Node node, ConfigValue from) {}
-
-    private final Config config;
-    private final ConfigErrors mistakes;
-
-    NodeList(Config config, ConfigErrors mistakes) {
-        this.config = config;
-        this.mistakes = mistakes;
-    }
 
     /**
      * What this node's data folder has of the journal's list; empty: the configuration has one, or

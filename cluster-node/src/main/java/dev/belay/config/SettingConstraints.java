@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Set;
 
 /** Settings of which each may be right by itself, and not together with others. */
-final class SettingConstraints {
+record SettingConstraints(Config config, ConfigErrors mistakes) {
     /** Within it a storage daemon is asked four times. */
     private static final Duration SHORTEST_SILENCE = Duration.ofMillis(40);
 
@@ -23,14 +23,6 @@ final class SettingConstraints {
                     "belay.cluster.lifeline-port",
                     "belay.cluster.replica-lifeline-port",
                     "belay.journal.port");
-
-    private final Config config;
-    private final ConfigErrors mistakes;
-
-    SettingConstraints(Config config, ConfigErrors mistakes) {
-        this.config = config;
-        this.mistakes = mistakes;
-    }
 
     void check() {
         List.<Runnable>of(

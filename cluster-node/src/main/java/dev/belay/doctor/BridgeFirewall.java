@@ -10,18 +10,11 @@ import java.util.function.Supplier;
 /**
  * Whether this machine's firewall drops what VMs and their clients send each other through a
  * bridge. It sees that only where the kernel is told to show it, as Docker does.
+ *
+ * @param bridges those that lead to clients; asked when rules are looked at
  */
-final class BridgeFirewall implements Check {
+record BridgeFirewall(Supplier<Set<String>> bridges) implements Check {
     private static final String ABOUT = "firewall";
-
-    private final Supplier<Set<String>> bridges;
-
-    /**
-     * @param bridges those that lead to clients; asked when rules are looked at
-     */
-    BridgeFirewall(Supplier<Set<String>> bridges) {
-        this.bridges = bridges;
-    }
 
     @Override
     public String about() {

@@ -18,25 +18,18 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
-/** The ways of VMs to their clients. */
-final class Bridges implements Check {
+/**
+ * The ways of VMs to their clients.
+ *
+ * @param uplinks as configured, by bridge
+ */
+record Bridges(TapNames names, Map<String, String> uplinks) implements Check {
     private static final String ABOUT = "bridge";
     private static final String MAKE =
             "Create a bridge on the client-facing NIC, as described in "
                     + Manual.page("networking.md")
                     + ".";
     private static final Duration PATIENCE = Duration.ofSeconds(2);
-
-    private final TapNames names;
-    private final Map<String, String> uplinks;
-
-    /**
-     * @param uplinks as configured, by bridge
-     */
-    Bridges(TapNames names, Map<String, String> uplinks) {
-        this.names = names;
-        this.uplinks = uplinks;
-    }
 
     @Override
     public String about() {

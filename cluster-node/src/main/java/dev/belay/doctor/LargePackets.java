@@ -20,8 +20,10 @@ import java.util.concurrent.Executors;
  *
  * <p>It sends to a UDP port where nobody listens: that machine's kernel says so, if it got the
  * packet.
+ *
+ * @param port where nodes listen for TCP, so that UDP is free there
  */
-final class LargePackets implements Check {
+record LargePackets(List<Node> others, int port) implements Check {
     private static final String ABOUT = "packets";
     private static final int PATIENCE_MILLIS = 400;
     private static final int TRIES = 3;
@@ -39,17 +41,6 @@ final class LargePackets implements Check {
      * @param bytes the size of a large packet
      */
     record Answers(boolean small, boolean large, int bytes) {}
-
-    private final List<Node> others;
-    private final int port;
-
-    /**
-     * @param port where nodes listen for TCP, so that UDP is free there
-     */
-    LargePackets(List<Node> others, int port) {
-        this.others = others;
-        this.port = port;
-    }
 
     @Override
     public String about() {

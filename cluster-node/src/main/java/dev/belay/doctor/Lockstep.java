@@ -7,20 +7,13 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/** Whether VMs were seen to run in lockstep here. Nothing is tried out for it. */
-final class Lockstep implements Check {
+/**
+ * Whether VMs were seen to run in lockstep here. Nothing is tried out for it.
+ *
+ * @param running how the cluster sees the node that runs here
+ */
+record Lockstep(Installation installation, Supplier<Optional<JsonNode>> running) implements Check {
     private static final String ABOUT = "lockstep";
-
-    private final Installation installation;
-    private final Supplier<Optional<JsonNode>> running;
-
-    /**
-     * @param running how the cluster sees the node that runs here
-     */
-    Lockstep(Installation installation, Supplier<Optional<JsonNode>> running) {
-        this.installation = installation;
-        this.running = running;
-    }
 
     @Override
     public String about() {

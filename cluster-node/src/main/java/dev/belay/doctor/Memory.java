@@ -3,22 +3,17 @@ package dev.belay.doctor;
 import java.lang.management.ManagementFactory;
 import java.util.List;
 
-/** Whether there is memory for VMs. */
-final class Memory implements Check {
+/**
+ * Whether there is memory for VMs.
+ *
+ * @param forVms in MiB, as configured
+ */
+record Memory(long forVms) implements Check {
     private static final String ABOUT = "memory";
     private static final int MIB = 1024 * 1024;
 
     /** What a small Linux server takes, in MiB. */
     private static final long SMALL_VM = 512;
-
-    private final long forVms;
-
-    /**
-     * @param forVms in MiB, as configured
-     */
-    Memory(long forVms) {
-        this.forVms = forVms;
-    }
 
     @Override
     public String about() {

@@ -17,7 +17,7 @@ import java.util.concurrent.Future;
 import java.util.stream.Collectors;
 
 /** Whether the ports of the other nodes can be reached from here. */
-final class OtherNodes implements Check {
+record OtherNodes(List<Node> others, Ports ports) implements Check {
     private static final int PATIENCE_MILLIS = 2000;
 
     enum Reach {
@@ -30,14 +30,6 @@ final class OtherNodes implements Check {
         NOWHERE,
         /** By the node's name this machine means itself. */
         HERE
-    }
-
-    private final List<Node> others;
-    private final Ports ports;
-
-    OtherNodes(List<Node> others, Ports ports) {
-        this.others = others;
-        this.ports = ports;
     }
 
     @Override

@@ -16,7 +16,7 @@ import java.util.stream.Collectors;
 /**
  * Whether this machine has the node's address, and its ports are free or held by the node itself.
  */
-final class OwnPorts implements Check {
+record OwnPorts(Plan plan) implements Check {
     private static final String ABOUT = "ports";
     private static final Duration LIMIT = Duration.ofSeconds(5);
     private static final Set<String> ANY = Set.of("*", "0.0.0.0", "::");
@@ -50,12 +50,6 @@ final class OwnPorts implements Check {
                             || ANY.contains(wanted.address())
                             || address.equals(wanted.address()));
         }
-    }
-
-    private final Plan plan;
-
-    OwnPorts(Plan plan) {
-        this.plan = plan;
     }
 
     @Override

@@ -8,8 +8,14 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
 
-/** The programs that a server's node runs. */
-final class Programs implements Check {
+/**
+ * The programs that a server's node runs.
+ *
+ * @param isNamed whether somebody, mostly the launcher, has said where QEMU is
+ * @param running the QEMU version of the node that runs here
+ */
+record Programs(Installation installation, boolean isNamed, Supplier<Optional<String>> running)
+        implements Check {
     private static final String ABOUT = "programs";
 
     /** The parts that the launcher fetches or builds before it starts a node. */
@@ -17,20 +23,6 @@ final class Programs implements Check {
 
     /** The parts that cannot be tried out without root's rights. */
     private static final Set<String> ROOTS = Set.of("nft", "folder");
-
-    private final Installation installation;
-    private final boolean isNamed;
-    private final Supplier<Optional<String>> running;
-
-    /**
-     * @param isNamed whether somebody, mostly the launcher, has said where QEMU is
-     * @param running the QEMU version of the node that runs here
-     */
-    Programs(Installation installation, boolean isNamed, Supplier<Optional<String>> running) {
-        this.installation = installation;
-        this.isNamed = isNamed;
-        this.running = running;
-    }
 
     @Override
     public String about() {

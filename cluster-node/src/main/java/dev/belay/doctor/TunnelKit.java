@@ -4,18 +4,13 @@ import dev.belay.node.OwnTunnel;
 import dev.belay.tunnel.WireGuard;
 import java.util.List;
 
-/** Whether this machine's node could speak encrypted to others, and what that would cost. */
-final class TunnelKit implements Check {
+/**
+ * Whether this machine's node could speak encrypted to others, and what that would cost.
+ *
+ * @param program as it is configured
+ */
+record TunnelKit(String program) implements Check {
     private static final String ABOUT = "encryption";
-
-    private final String program;
-
-    /**
-     * @param program as it is configured
-     */
-    TunnelKit(String program) {
-        this.program = program;
-    }
 
     @Override
     public String about() {

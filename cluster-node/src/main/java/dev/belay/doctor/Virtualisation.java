@@ -9,8 +9,12 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** Whether the processor runs VMs itself (KVM), or QEMU has to emulate theirs. */
-final class Virtualisation implements Check {
+/**
+ * Whether the processor runs VMs itself (KVM), or QEMU has to emulate theirs.
+ *
+ * @param onlyWithKvm the setting without which VMs would be emulated
+ */
+record Virtualisation(Optional<String> onlyWithKvm) implements Check {
     private static final String ABOUT = "virtualisation";
     private static final Path KVM = Path.of("/dev/kvm");
     private static final Path CPUS = Path.of("/proc/cpuinfo");
@@ -25,15 +29,6 @@ final class Virtualisation implements Check {
      * @param flags those of the processor
      */
     record Seen(boolean works, boolean isThere, boolean isRoot, Set<String> flags) {}
-
-    private final Optional<String> onlyWithKvm;
-
-    /**
-     * @param onlyWithKvm the setting without which VMs would be emulated
-     */
-    Virtualisation(Optional<String> onlyWithKvm) {
-        this.onlyWithKvm = onlyWithKvm;
-    }
 
     @Override
     public String about() {

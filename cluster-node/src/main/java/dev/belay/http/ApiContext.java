@@ -3,6 +3,10 @@ package dev.belay.http;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.ServerQueries;
+import dev.belay.decision.Singleton;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** What the handlers of one listening endpoint work with. */
 public record ApiContext(
@@ -13,5 +17,15 @@ public record ApiContext(
         Endpoint endpoint) {
     public Carrier carrier() {
         return new Carrier(limits.patience());
+    }
+
+    /** Answers with what this node knows, and says whether that may be out of date. */
+    public CompletionStage<HttpResponse> show(Object value) {
+        return CompletableFuture.completedFuture(
+                Answers.json(200, value, Answers.current(reader.isCurrent())));
+    }
+
+    public <S> S state(Singleton<?, ?, S> singleton) {
+        return reader.state(singleton);
     }
 }

@@ -21,7 +21,11 @@ public record Carrier(Duration patience) {
      * @param look where to see whether it was carried out
      * @param repeat what a repeat would do, and {@code safe} whether it may simply be repeated
      */
-    public record Wish(String what, String look, String repeat, boolean safe) {}
+    public record Wish(String what, String look, String repeat, boolean safe) {
+        public static Wish idempotent(String what, String look) {
+            return new Wish(what, look, "Retrying is safe: the request is idempotent", true);
+        }
+    }
 
     public <S> CompletionStage<S> carry(
             Wish wish,
@@ -107,5 +111,32 @@ public record Carrier(Duration patience) {
 
     public static String sentence(String message) {
         return message.endsWith(".") ? message : message + ".";
+    }
+
+    /** Answers every refusal as a conflict. */
+    public static <S> Function<Reply.Refused<S>, Problem> conflict(String hint) {
+        return conflict("", hint);
+    }
+
+    /**
+     * @param effect follows the reason, and says what did not happen
+     */
+    public static <S> Function<Reply.Refused<S>, Problem> conflict(String effect, String hint) {
+        return refused ->
+                new Problem(Problem.Code.CONFLICT, sentence(refused.message()) + effect, hint);
+    }
+
+    /** Answers a refusal by its reason; {@code notFound} is the code for a missing subject. */
+    public static <S> Function<Reply.Refused<S>, Problem> byReason(
+            Problem.Code notFound, String hint) {
+        return refused ->
+                new Problem(
+                        switch (refused.reason()) {
+                            case NOT_FOUND -> notFound;
+                            case EXISTS, CONFLICT -> Problem.Code.CONFLICT;
+                            case UNSUPPORTED -> Problem.Code.UNSUPPORTED;
+                        },
+                        sentence(refused.message()),
+                        hint);
     }
 }

@@ -14,8 +14,16 @@ import java.util.function.Supplier;
  * Sees to it that every VM has somebody who decides about it while something of it runs or is
  * waited for: its entity ends with its node, and begins anew when it hears something. Whoever leads
  * the journal looks. A VM that is stopped costs nothing.
+ *
+ * @param active VMs that need somebody who decides
+ * @param decidedHere whether that is on this node; nothing is known of the others
+ * @param wake of one that is awake already it changes nothing
  */
-final class DeciderWatch {
+record DeciderWatch(
+        BooleanSupplier leads,
+        Supplier<Collection<Present>> active,
+        Predicate<VmName> decidedHere,
+        Consumer<VmName> wake) {
     /** So that one of which there is news does not have to wait until all others have begun. */
     private static final int AT_ONCE = 50;
 
@@ -25,27 +33,6 @@ final class DeciderWatch {
     private static final Comparator<Present> ORDER =
             Comparator.comparingInt((Present vm) -> -vm.vm().spec().priority())
                     .thenComparing(vm -> vm.vm().spec().name().value());
-
-    private final BooleanSupplier leads;
-    private final Supplier<Collection<Present>> active;
-    private final Predicate<VmName> decidedHere;
-    private final Consumer<VmName> wake;
-
-    /**
-     * @param active VMs that need somebody who decides
-     * @param decidedHere whether that is on this node; nothing is known of the others
-     * @param wake of one that is awake already it changes nothing
-     */
-    DeciderWatch(
-            BooleanSupplier leads,
-            Supplier<Collection<Present>> active,
-            Predicate<VmName> decidedHere,
-            Consumer<VmName> wake) {
-        this.leads = leads;
-        this.active = active;
-        this.decidedHere = decidedHere;
-        this.wake = wake;
-    }
 
     void look() throws InterruptedException {
         if (!leads.getAsBoolean()) {

@@ -23,7 +23,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /** This machine and its files, before it is a node: for {@code belay init} and {@code join}. */
-public final class LocalHost {
+final class LocalHost {
     static final String CONFIGURATION =
             """
             # Settings for this node. Membership is stored in the cluster log. Reference: %s
@@ -34,8 +34,8 @@ public final class LocalHost {
             """;
 
     /** Why the command cannot do what it should, and what to do. */
-    public static final class Refusal extends RuntimeException {
-        public Refusal(String message) {
+    static final class Refusal extends RuntimeException {
+        Refusal(String message) {
             super(message);
         }
     }
@@ -108,11 +108,11 @@ public final class LocalHost {
     }
 
     /** A setting, with the defaults. */
-    public static int number(Path file, String key) {
+    static int number(Path file, String key) {
         return settings(file).getInt(key);
     }
 
-    public static String text(Path file, String key) {
+    static String text(Path file, String key) {
         return settings(file).getString(key);
     }
 

@@ -18,7 +18,7 @@ final class TunnelSetup {
     private TunnelSetup() {}
 
     /** Whether WireGuard could reach others from this address: it does so over IPv4 only. */
-    public static boolean isUsable(String address) {
+    static boolean isUsable(String address) {
         return OwnTunnel.numeric(address).filter(number -> !number.contains(":")).isPresent();
     }
 
@@ -26,17 +26,17 @@ final class TunnelSetup {
      * Before this machine becomes a node: one that was here before may have left its tunnel in the
      * kernel, by which nobody would hear the new one.
      */
-    public static void clear() {
+    static void clear() {
         Tunnel.clear(OwnTunnel::run);
     }
 
     /** See {@link Tunnel#suspicion}. */
-    public static Optional<String> suspicion(Path config) {
+    static Optional<String> suspicion(Path config) {
         return Tunnel.suspicion(OwnTunnel::run, LocalHost.number(config, "belay.tunnel.port"));
     }
 
     /** Probes once, and refuses rather than go on unencrypted on a guess. */
-    public static WireGuard here(Path config) {
+    static WireGuard here(Path config) {
         return certain(OwnTunnel.wireGuard(LocalHost.text(config, "belay.tunnel.program")));
     }
 
@@ -50,7 +50,7 @@ final class TunnelSetup {
     }
 
     /** The public half of this machine's key; empty: it cannot encrypt. */
-    public static Optional<String> keyForJoining(Path config, Path folder) throws IOException {
+    static Optional<String> keyForJoining(Path config, Path folder) throws IOException {
         return here(config).works()
                 ? Optional.of(TunnelKey.of(folder.resolve("key")).inPublic())
                 : Optional.empty();
@@ -61,7 +61,7 @@ final class TunnelSetup {
      *
      * @param welcome the cluster's answer
      */
-    public static TunnelPlan plan(Config welcome, ServerName self) {
+    static TunnelPlan plan(Config welcome, ServerName self) {
         if (!welcome.hasPath("encryption")) {
             return TunnelPlan.NONE;
         }

@@ -309,7 +309,12 @@ class HttpApiTest {
 
     @Test
     void aGuestAgentThatDoesNotSetTheClockIsToldOf() {
-        node.create("web");
+        node.send(
+                "POST",
+                "/api/v1/vms",
+                "application/json",
+                TestNode.spec("web").replaceFirst("\\{", "{\"guestAgent\": true, "));
+        node.post("/api/v1/vms/web/protect?level=system");
         var usual = node.get("/api/v1/vms/web").body().path("explanation").asText();
         assertThat(usual).doesNotContain("clock");
 

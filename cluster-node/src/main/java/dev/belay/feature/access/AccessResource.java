@@ -1,6 +1,5 @@
 package dev.belay.feature.access;
 
-import dev.belay.admin.ClusterReader;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.AccessLife;
 import dev.belay.decision.access.Accounts;
@@ -12,7 +11,6 @@ import dev.belay.http.Answers;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
-import dev.belay.http.Endpoint;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
@@ -27,30 +25,17 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /users} and {@code /tokens}: whom the cluster lets in, and as what. */
-public final class AccessResource implements Resource {
+public record AccessResource(ApiContext api, AccountStore store) implements Resource {
     private static final String NAME_FORM =
             "1 to 40 characters (a-z, 0-9, '.' or '-'), starting with a letter";
     private static final String VMS_FORM = "a VM name or a wildcard pattern like 'web*'";
     private static final int MOST = 40;
-
-    private final ClusterReader reader;
-    private final AccountStore store;
-    private final Carrier carrier;
-    private final Endpoint endpoint;
-
-    public AccessResource(ApiContext api, AccountStore store) {
-        this.reader = api.reader();
-        this.store = store;
-        this.endpoint = api.endpoint();
-        this.carrier = api.carrier();
-    }
 
     /**
      * A person as the API shows them.
@@ -121,18 +106,13 @@ public final class AccessResource implements Resource {
     private CompletionStage<HttpResponse> users(HttpRequest request) {
         Query.of(request);
         var now = Instant.now();
-        return shown(
+        return api.show(
                 store.accounts().users().stream().map(user -> UserView.of(user, now)).toList());
     }
 
     private CompletionStage<HttpResponse> tokens(HttpRequest request) {
         Query.of(request);
-        return shown(store.accounts().tokens().stream().map(TokenView::of).toList());
-    }
-
-    private CompletionStage<HttpResponse> shown(List<?> all) {
-        return CompletableFuture.completedFuture(
-                Answers.json(200, all, Answers.current(reader.isCurrent())));
+        return api.show(store.accounts().tokens().stream().map(TokenView::of).toList());
     }
 
     private CompletionStage<HttpResponse> addUser(HttpRequest request) {
@@ -237,21 +217,26 @@ public final class AccessResource implements Resource {
     }
 
     private String fingerprint() {
-        return endpoint.outer().map(outer -> "." + outer.certificate().fingerprint()).orElse("");
+        return api.endpoint()
+                .outer()
+                .map(outer -> "." + outer.certificate().fingerprint())
+                .orElse("");
     }
 
     private String ownApi() {
-        return endpoint.outsideUrl().orElseGet(this::configuredApi);
+        return api.endpoint().outsideUrl().orElseGet(this::configuredApi);
     }
 
     private String configuredApi() {
-        return reader.nodes().stream()
-                .filter(node -> node.name().equals(reader.readiness().node()))
+        return api.reader().nodes().stream()
+                .filter(node -> node.name().equals(api.reader().readiness().node()))
                 .map(node ->
                         node.api().isEmpty()
                                 ? "%s://%s:%d"
                                         .formatted(
-                                                endpoint.scheme(), node.address(), endpoint.port())
+                                                api.endpoint().scheme(),
+                                                node.address(),
+                                                api.endpoint().port())
                                 : node.api())
                 .findFirst()
                 .orElse("");
@@ -264,14 +249,15 @@ public final class AccessResource implements Resource {
                     Caller.forbidden(
                             "Creating the first account requires root on a server, or the token from belay.http.token-file"));
         }
-        return carrier.carry(
-                new Carrier.Wish(
-                        what,
-                        look,
-                        "Retrying is safe: duplicates are rejected, and nothing is removed twice",
-                        true),
-                store.request(wish, caller.asks(wish)),
-                AccessResource::refused);
+        return api.carrier()
+                .carry(
+                        new Carrier.Wish(
+                                what,
+                                look,
+                                "Retrying is safe: duplicates are rejected, and nothing is removed twice",
+                                true),
+                        store.request(wish, caller.asks(wish)),
+                        AccessResource::refused);
     }
 
     static Problem refused(Reply.Refused<Accounts> refused) {

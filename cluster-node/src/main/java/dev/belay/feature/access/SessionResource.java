@@ -6,14 +6,12 @@ import dev.belay.decision.access.Accounts.User;
 import dev.belay.decision.access.Asked;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.Secret;
-import dev.belay.entity.Reply;
 import dev.belay.http.Answers;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
 import dev.belay.http.Endpoint;
 import dev.belay.http.Gate;
-import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
@@ -56,7 +54,7 @@ public final class SessionResource implements Resource {
     private final LoginThrottle guesses = new LoginThrottle(System::nanoTime);
     private final Endpoint endpoint;
 
-    public SessionResource(ApiContext api, AccountStore store) {
+    SessionResource(ApiContext api, AccountStore store) {
         this.store = store;
         this.carrier = api.carrier();
         this.gate = api.endpoint().gate();
@@ -237,11 +235,7 @@ public final class SessionResource implements Resource {
                         "Retrying is safe: log in with your user name and password",
                         true),
                 store.request(wish, new Asked(Instant.now(), name, address, "", what)),
-                SessionResource::refused);
-    }
-
-    private static Problem refused(Reply.Refused<Accounts> refused) {
-        return AccessResource.refused(refused);
+                AccessResource::refused);
     }
 
     private CompletionStage<HttpResponse> opened(Caller caller, Optional<String> word) {

@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
  * Looks each second what concerns people, and tells them if this node is the one that speaks: the
  * journal's leader. Where there is none, it is the first by name of those that hear each other.
  */
-public final class AlertService {
+final class AlertService {
     /** A node that has found no majority for so long tells what it sees. */
     private static final Duration ALONE = Duration.ofMinutes(1);
 

@@ -9,7 +9,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** An alert as others get it. What people wrote in it has no line ends, and obeys nobody. */
-public final class AlertText {
+final class AlertText {
     /** A command gets the text in a variable, for which systems have a limit. */
     private static final int MOST_NAMES = 100;
 
@@ -21,7 +21,7 @@ public final class AlertText {
      * The concern as the API shows it, with {@code over} and a {@code text} for chat programs. The
      * same message has the same {@code begun}, and so has the one that it is over.
      */
-    public static String json(Alert alert) {
+    static String json(Alert alert) {
         var fields = Json.MAPPER.createObjectNode();
         fields.put("text", title(alert) + "\n" + plain(alert));
         fields.put("over", alert.over());
@@ -31,18 +31,18 @@ public final class AlertText {
         return Json.text(fields);
     }
 
-    public static String title(Alert alert) {
+    static String title(Alert alert) {
         return PlainText.marked(alert.title());
     }
 
     /** What others say, a mail server for example, in one line. */
-    public static String line(String text) {
+    static String line(String text) {
         var plain = PlainText.marked(text.strip().replaceAll("\\s+", " "));
         return plain.length() <= MOST_SAID ? plain : plain.substring(0, MOST_SAID) + "…";
     }
 
     /** For a mail's body. */
-    public static String plain(Alert alert) {
+    static String plain(Alert alert) {
         var concern = alert.concern();
         return alert.over()
                 ? (alert.occasion() == Alert.Occasion.CLOSED

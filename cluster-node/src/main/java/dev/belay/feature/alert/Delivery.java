@@ -8,11 +8,11 @@ package dev.belay.feature.alert;
  * @param said what whoever took it said to that; empty: nothing
  */
 public record Delivery(String way, String fault, String said) {
-    public static Delivery sent(String way) {
+    static Delivery sent(String way) {
         return new Delivery(way, "", "");
     }
 
-    public static Delivery failed(String way, String fault) {
+    static Delivery failed(String way, String fault) {
         return new Delivery(way, fault, "");
     }
 }

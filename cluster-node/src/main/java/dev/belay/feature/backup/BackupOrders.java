@@ -15,7 +15,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /** Names a backup, and writes down how to make the VM again. */
-public final class BackupOrders {
+final class BackupOrders {
     private static final DateTimeFormatter TIME =
             DateTimeFormatter.ofPattern("yyyyMMdd-HHmmss").withZone(ZoneOffset.UTC);
 
@@ -27,8 +27,7 @@ public final class BackupOrders {
      * @param to the user's folder, in which the backup is a new one
      * @param keep as {@link BackupOrder#keep}
      */
-    public static BackupOrder of(
-            ClusterReader reader, VmSpec spec, String to, int keep, Instant now) {
+    static BackupOrder of(ClusterReader reader, VmSpec spec, String to, int keep, Instant now) {
         var folder = "%s/%s-%s".formatted(to.replaceAll("/+$", ""), spec.name(), TIME.format(now));
         return new BackupOrder(folder, specification(spec, folder), keep, needed(reader));
     }

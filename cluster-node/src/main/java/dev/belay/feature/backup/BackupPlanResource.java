@@ -1,9 +1,6 @@
 package dev.belay.feature.backup;
 
-import dev.belay.admin.ClusterReader;
-import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.BackupPlan.BackupTry;
@@ -11,7 +8,6 @@ import dev.belay.decision.backup.BackupPlan.Daily;
 import dev.belay.decision.backup.BackupPlanInput.PlanBackups;
 import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.entity.Reply;
 import dev.belay.feature.vm.VmResource;
 import dev.belay.http.Answers;
 import dev.belay.http.ApiContext;
@@ -30,23 +26,15 @@ import dev.belay.model.VmName;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /backups} and {@code /vms/{name}/backup/plan}: the backups that Belay makes by itself. */
-public final class BackupPlanResource implements Resource {
+public record BackupPlanResource(ApiContext api) implements Resource {
     private static final int LONGEST_FOLDER = 200;
     private static final String USUAL_TIME = "03:00";
-
-    private final ClusterReader reader;
-    private final EntityRequests entities;
-    private final Carrier carrier;
-
-    private final Function<VmName, CompletionStage<Present>> vms;
 
     /** What the API shows of a plan. */
     public record BackupPlanView(
@@ -72,14 +60,6 @@ public final class BackupPlanResource implements Resource {
         }
     }
 
-    public BackupPlanResource(ApiContext api) {
-        this.reader = api.reader();
-        this.entities = api.entities();
-        this.carrier = api.carrier();
-
-        this.vms = VmResource.finder(api);
-    }
-
     @Override
     public void register(RouteTable routes) {
         routes.on("listBackupPlans", this::list);
@@ -89,11 +69,7 @@ public final class BackupPlanResource implements Resource {
 
     private CompletionStage<HttpResponse> list(HttpRequest request) {
         Query.of(request);
-        return CompletableFuture.completedFuture(
-                Answers.json(
-                        200,
-                        views(reader.state(Singletons.BACKUPS), Caller.of(request)),
-                        Answers.current(reader.isCurrent())));
+        return api.show(views(api.state(Singletons.BACKUPS), Caller.of(request)));
     }
 
     private CompletionStage<HttpResponse> plan(String name, HttpRequest request) {
@@ -104,7 +80,8 @@ public final class BackupPlanResource implements Resource {
                         "to, keep, at and zone",
                         BackupPlanResource::daily);
         var vm = VmResource.name(name);
-        return vms.apply(vm)
+        return VmResource.finder(api)
+                .apply(vm)
                 .thenAccept(BackupPlanResource::mustBeSavable)
                 .thenCompose(_ -> carry(caller, new PlanBackups(vm, Optional.of(daily))));
     }
@@ -126,9 +103,9 @@ public final class BackupPlanResource implements Resource {
         var caller = operator(request);
         var vm = VmResource.name(name);
         var wish = new PlanBackups(vm, Optional.empty());
-        return reader.state(Singletons.BACKUPS).of(vm).isPresent()
+        return api.state(Singletons.BACKUPS).of(vm).isPresent()
                 ? carry(caller, wish)
-                : vms.apply(vm).thenCompose(_ -> carry(caller, wish));
+                : VmResource.finder(api).apply(vm).thenCompose(_ -> carry(caller, wish));
     }
 
     private static Caller operator(HttpRequest request) {
@@ -163,14 +140,13 @@ public final class BackupPlanResource implements Resource {
     }
 
     private CompletionStage<HttpResponse> carry(Caller caller, PlanBackups wish) {
-        return carrier.carry(
-                        new Carrier.Wish(
-                                "set backup schedule for " + wish.vm(),
-                                "/api/v1/backups",
-                                "Retrying is safe: the request is idempotent",
-                                true),
-                        entities.request(Singletons.BACKUPS, wish, Optional.of(caller.asks(wish))),
-                        BackupPlanResource::refused)
+        return api.carrier()
+                .carry(
+                        Carrier.Wish.idempotent(
+                                "set backup schedule for " + wish.vm(), "/api/v1/backups"),
+                        api.entities()
+                                .request(Singletons.BACKUPS, wish, Optional.of(caller.asks(wish))),
+                        Carrier.byReason(Code.CONFLICT, "Nothing was changed."))
                 .thenApply(plans -> Answers.json(200, views(plans, caller)));
     }
 
@@ -180,12 +156,5 @@ public final class BackupPlanResource implements Resource {
                 .filter(plan -> caller.mayAskFor(plan.vm()))
                 .map(plan -> BackupPlanView.of(plan, now))
                 .toList();
-    }
-
-    private static Problem refused(Reply.Refused<BackupPlans> refused) {
-        return new Problem(
-                refused.reason() == Reason.UNSUPPORTED ? Code.UNSUPPORTED : Code.CONFLICT,
-                Carrier.sentence(refused.message()),
-                "Nothing was changed.");
     }
 }

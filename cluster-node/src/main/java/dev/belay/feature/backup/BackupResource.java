@@ -7,7 +7,6 @@ import dev.belay.http.Answers;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
-import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
@@ -23,7 +22,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /vms/{name}/backup}: begins a backup, and tells how far it is. */
-public final class BackupResource implements Resource {
+final class BackupResource implements Resource {
     static final int MOST_KEPT = 10_000;
 
     /** A backup first waits so long for the guest to freeze its file systems. */
@@ -35,7 +34,7 @@ public final class BackupResource implements Resource {
 
     private final Function<VmName, CompletionStage<Present>> vms;
 
-    public BackupResource(ApiContext api, Backups backups) {
+    BackupResource(ApiContext api, Backups backups) {
         this.reader = api.reader();
         this.backups = backups;
         this.carrier = new Carrier(api.limits().patience().plus(FREEZING));
@@ -73,12 +72,9 @@ public final class BackupResource implements Resource {
                 .thenApply(begun ->
                         Carrier.done(
                                 begun,
-                                refused ->
-                                        new Problem(
-                                                Code.CONFLICT,
-                                                Carrier.sentence(refused.message())
-                                                        + " No backup was created.",
-                                                "For the requirements, see docs/backup.md.")))
+                                Carrier.conflict(
+                                        " No backup was created.",
+                                        "For the requirements, see docs/backup.md.")))
                 .thenApply(Answers::progress);
     }
 

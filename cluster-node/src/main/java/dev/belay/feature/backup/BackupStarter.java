@@ -37,7 +37,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Starts a backup on the first server that can make it, and records the result in the journal. */
-public record BackupStarter(
+record BackupStarter(
         ClusterReader reader,
         EntityRequests entities,
         ServerQueries servers,

@@ -21,9 +21,9 @@ import org.slf4j.LoggerFactory;
  * Makes the backups that are due, one at a time, while this node leads the journal. When it leads
  * no more it breaks its backup off, because the next leader begins that anew.
  */
-public final class DailyBackups {
+final class DailyBackups {
     /** The cluster version from which on nodes know plans of backups. */
-    public static final int SINCE = 2;
+    static final int SINCE = 2;
 
     private static final Logger LOG = LoggerFactory.getLogger(DailyBackups.class);
 
@@ -40,7 +40,7 @@ public final class DailyBackups {
      */
     private Optional<TellBackup> untold = Optional.empty();
 
-    public DailyBackups(
+    DailyBackups(
             ClusterReader reader,
             EntityRequests entities,
             Backups backups,

@@ -1,18 +1,13 @@
 package dev.belay.feature.drill;
 
-import dev.belay.admin.ClusterReader;
-import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.drill.plan.DrillPlan;
 import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
 import dev.belay.decision.drill.plan.DrillPlanInput;
-import dev.belay.entity.Reply;
 import dev.belay.http.Answers;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
-import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.Query;
 import dev.belay.http.RequestBody;
@@ -24,19 +19,14 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /drills}: those that Belay begins by itself, and how the last ones went. */
-public final class DrillPlanResource implements Resource {
+public record DrillPlanResource(ApiContext api) implements Resource {
     private static final String PATH = "/api/v1/drills";
-
-    private final ClusterReader reader;
-    private final EntityRequests entities;
-    private final Carrier carrier;
 
     /**
      * What the API shows.
@@ -72,12 +62,6 @@ public final class DrillPlanResource implements Resource {
     public record PastDrill(
             ServerName server, Instant at, DrillPlan.Course course, String result) {}
 
-    public DrillPlanResource(ApiContext api) {
-        this.reader = api.reader();
-        this.entities = api.entities();
-        this.carrier = api.carrier();
-    }
-
     @Override
     public void register(RouteTable routes) {
         routes.on("showDrills", this::show);
@@ -87,11 +71,7 @@ public final class DrillPlanResource implements Resource {
 
     private CompletionStage<HttpResponse> show(HttpRequest request) {
         Query.of(request);
-        return CompletableFuture.completedFuture(
-                Answers.json(
-                        200,
-                        DrillPlanView.of(reader.state(Singletons.DRILLS), Caller.of(request)),
-                        Answers.current(reader.isCurrent())));
+        return api.show(DrillPlanView.of(api.state(Singletons.DRILLS), Caller.of(request)));
     }
 
     private CompletionStage<HttpResponse> plan(HttpRequest request) {
@@ -129,18 +109,14 @@ public final class DrillPlanResource implements Resource {
             HttpRequest request, String what, Optional<TimeOfDay> monthly) {
         var caller = Caller.of(request);
         var wish = new DrillPlanInput.PlanDrills(monthly);
-        return carrier.carry(
-                        new Carrier.Wish(
-                                what, PATH, "Retrying is safe: the request is idempotent", true),
-                        entities.request(Singletons.DRILLS, wish, Optional.of(caller.asks(wish))),
-                        DrillPlanResource::refused)
+        return api.carrier()
+                .carry(
+                        Carrier.Wish.idempotent(what, PATH),
+                        api.entities()
+                                .request(Singletons.DRILLS, wish, Optional.of(caller.asks(wish))),
+                        Carrier.byReason(
+                                Code.CONFLICT,
+                                "Nothing was changed. The time zone must be UTC or a name like Europe/Berlin."))
                 .thenApply(plan -> Answers.json(200, DrillPlanView.of(plan, caller)));
-    }
-
-    private static Problem refused(Reply.Refused<DrillPlan> refused) {
-        return new Problem(
-                refused.reason() == Reason.UNSUPPORTED ? Code.UNSUPPORTED : Code.CONFLICT,
-                Carrier.sentence(refused.message()),
-                "Nothing was changed. The time zone must be UTC or a name like Europe/Berlin.");
     }
 }

@@ -5,8 +5,6 @@ import dev.belay.http.Answers;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
-import dev.belay.http.Problem;
-import dev.belay.http.Problem.Code;
 import dev.belay.http.Query;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
@@ -16,18 +14,8 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /servers/{name}/drill}: starts a drill, and shows the last one. */
-final class DrillResource implements Resource {
+record DrillResource(ApiContext api, Drills drills) implements Resource {
     private static final String SWITCH_OFF = "switchOff";
-
-    private final NodeLookup lookup;
-    private final Carrier carrier;
-    private final Drills drills;
-
-    DrillResource(ApiContext api, Drills drills) {
-        this.lookup = new NodeLookup(api.reader());
-        this.carrier = api.carrier();
-        this.drills = drills;
-    }
 
     @Override
     public void register(RouteTable routes) {
@@ -37,28 +25,26 @@ final class DrillResource implements Resource {
 
     private CompletionStage<HttpResponse> drill(String name, HttpRequest request) {
         boolean mayBeOff = Query.of(request, SWITCH_OFF).flag(SWITCH_OFF, false);
-        var server = lookup.server(name).name();
+        var server = new NodeLookup(api.reader()).server(name).name();
         var wish =
                 new Carrier.Wish(
                         "Drill for server " + server,
                         "/api/v1/servers/%s/drill".formatted(server),
                         "Retrying is safe: only one drill runs at a time",
                         true);
-        return carrier.carry(
+        return api.carrier()
+                .carry(
                         wish,
                         drills.beginDrill(server, mayBeOff),
-                        refused ->
-                                new Problem(
-                                        Code.CONFLICT,
-                                        Carrier.sentence(refused.message()),
-                                        "The drill was not started. See the predicted outcome: belay what-if %s, or GET /api/v1/servers/%s/what-if."
-                                                .formatted(server, server)))
+                        Carrier.conflict(
+                                "The drill was not started. See the predicted outcome: belay what-if %s, or GET /api/v1/servers/%s/what-if."
+                                        .formatted(server, server)))
                 .thenApply(drill -> Answers.json(202, DrillView.of(drill)));
     }
 
     private CompletionStage<HttpResponse> lastDrill(String name, HttpRequest request) {
         Query.of(request);
-        var server = lookup.server(name).name();
+        var server = new NodeLookup(api.reader()).server(name).name();
         var caller = Caller.of(request);
         return CompletableFuture.completedFuture(
                 Answers.json(

@@ -31,7 +31,7 @@ public final class DrillRunner implements Drills {
     private static final Logger LOG = LoggerFactory.getLogger(DrillRunner.class);
 
     /** The cluster's first version whose servers can be cut off. */
-    public static final int SINCE = 2;
+    static final int SINCE = 2;
 
     /** A node that was cut off often ends, and needs so long at most to join anew. */
     private static final Duration BACK_WITHIN = Duration.ofMinutes(3);
@@ -61,7 +61,7 @@ public final class DrillRunner implements Drills {
         }
     }
 
-    public DrillRunner(
+    DrillRunner(
             ClusterReader reader,
             NodeDirectory directory,
             Servers servers,
@@ -171,7 +171,7 @@ public final class DrillRunner implements Drills {
         });
     }
 
-    public List<ServerName> inProgress() {
+    List<ServerName> inProgress() {
         return last.entrySet().stream()
                 .filter(entry -> !entry.getValue().drill().stage().isOver())
                 .map(Map.Entry::getKey)

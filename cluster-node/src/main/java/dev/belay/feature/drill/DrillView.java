@@ -27,7 +27,7 @@ public record DrillView(
         List<TrialView> vms) {
     public record TrialView(VmName vm, Fate forecast, Optional<Drill.Measured> measured) {}
 
-    public static DrillView of(Drill drill) {
+    static DrillView of(Drill drill) {
         return new DrillView(
                 drill.server(),
                 Optional.of(drill.stage()),
@@ -49,7 +49,7 @@ public record DrillView(
                         .toList());
     }
 
-    public static DrillView none(ServerName server) {
+    static DrillView none(ServerName server) {
         return new DrillView(
                 server,
                 Optional.empty(),

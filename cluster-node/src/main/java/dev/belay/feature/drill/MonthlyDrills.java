@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * Looks each second whether a server's monthly drill is due and this node is the one to begin it.
  * And tells the journal what came of all drills that this node has watched.
  */
-public final class MonthlyDrills {
+final class MonthlyDrills {
     private static final Logger LOG = LoggerFactory.getLogger(MonthlyDrills.class);
     private static final Duration ANSWER = Duration.ofSeconds(20);
 
@@ -45,7 +45,7 @@ public final class MonthlyDrills {
     /** Of the thread only: when the newest drill began of which the journal knows the end. */
     private final Map<ServerName, Instant> told = new HashMap<>();
 
-    public MonthlyDrills(
+    MonthlyDrills(
             ClusterReader reader,
             EntityRequests entities,
             BooleanSupplier isUpdating,

@@ -1,18 +1,14 @@
 package dev.belay.feature.encryption;
 
-import dev.belay.admin.ClusterReader;
-import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.encryption.Encryption;
 import dev.belay.decision.encryption.Encryption.NodeKey;
 import dev.belay.decision.encryption.EncryptionInput;
-import dev.belay.entity.Reply;
 import dev.belay.http.Answers;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
-import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
@@ -21,19 +17,14 @@ import dev.belay.http.RouteTable;
 import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /cluster/encryption}: whether nodes speak encrypted to each other, and by which keys. */
-public final class EncryptionResource implements Resource {
+record EncryptionResource(ApiContext api) implements Resource {
     private static final String PATH = "/api/v1/cluster/encryption";
     private static final String LOST_KEY = "lostKey";
-
-    private final ClusterReader reader;
-    private final EntityRequests entities;
-    private final Carrier carrier;
 
     /**
      * What the API shows.
@@ -63,12 +54,6 @@ public final class EncryptionResource implements Resource {
         }
     }
 
-    public EncryptionResource(ApiContext api) {
-        this.reader = api.reader();
-        this.entities = api.entities();
-        this.carrier = api.carrier();
-    }
-
     @Override
     public void register(RouteTable routes) {
         routes.on("showEncryption", this::show);
@@ -79,11 +64,7 @@ public final class EncryptionResource implements Resource {
 
     private CompletionStage<HttpResponse> show(HttpRequest request) {
         Query.of(request);
-        return CompletableFuture.completedFuture(
-                Answers.json(
-                        200,
-                        view(reader.state(Singletons.ENCRYPTION)),
-                        Answers.current(reader.isCurrent())));
+        return api.show(view(api.state(Singletons.ENCRYPTION)));
     }
 
     private CompletionStage<HttpResponse> begin(HttpRequest request) {
@@ -106,7 +87,7 @@ public final class EncryptionResource implements Resource {
         Query.of(request);
         var node = known(name);
         var away =
-                reader.nodes().stream()
+                api.reader().nodes().stream()
                         .filter(one -> !one.reachable())
                         .map(one -> one.name().value())
                         .toList();
@@ -121,7 +102,7 @@ public final class EncryptionResource implements Resource {
     }
 
     private NodeInfo known(String name) {
-        return reader.nodes().stream()
+        return api.reader().nodes().stream()
                 .filter(one -> one.name().value().equals(name))
                 .findFirst()
                 .orElseThrow(() ->
@@ -146,14 +127,15 @@ public final class EncryptionResource implements Resource {
 
     private CompletionStage<HttpResponse> carry(
             HttpRequest request, String what, EncryptionInput wish) {
-        return carrier.carry(
-                        new Carrier.Wish(
-                                what, PATH, "Retrying is safe: the request is idempotent", true),
-                        entities.request(
-                                Singletons.ENCRYPTION,
-                                wish,
-                                Optional.of(Caller.of(request).asks(wish))),
-                        EncryptionResource::refused)
+        return api.carrier()
+                .carry(
+                        Carrier.Wish.idempotent(what, PATH),
+                        api.entities()
+                                .request(
+                                        Singletons.ENCRYPTION,
+                                        wish,
+                                        Optional.of(Caller.of(request).asks(wish))),
+                        Carrier.conflict("Nothing was changed."))
                 .thenApply(after -> Answers.json(200, view(after)));
     }
 
@@ -161,13 +143,8 @@ public final class EncryptionResource implements Resource {
         return new EncryptionView(
                 state.wanted(),
                 state.closed(),
-                reader.nodes().stream()
+                api.reader().nodes().stream()
                         .map(node -> NodeSpeech.of(node, state.of(node.name())))
                         .toList());
-    }
-
-    private static Problem refused(Reply.Refused<Encryption> refused) {
-        return new Problem(
-                Code.CONFLICT, Carrier.sentence(refused.message()), "Nothing was changed.");
     }
 }

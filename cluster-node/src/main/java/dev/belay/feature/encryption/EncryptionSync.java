@@ -29,12 +29,12 @@ import org.slf4j.LoggerFactory;
  * Sees each second what the journal says of encryption, lets this node's tunnel follow, and tells
  * the others how far it is.
  */
-public final class EncryptionSync {
+final class EncryptionSync {
     private static final Logger LOG = LoggerFactory.getLogger(EncryptionSync.class);
     private static final Duration ANSWER = Duration.ofSeconds(3);
 
     /** The cluster's version from which on its nodes understand this. */
-    public static final int SINCE = 2;
+    static final int SINCE = 2;
 
     private final EntityRequests entities;
     private final NodeDirectory directory;
@@ -43,7 +43,7 @@ public final class EncryptionSync {
     private final Tunnel tunnel;
     private final RemovedPeers farewells = new RemovedPeers(); // Of the looks' thread only.
 
-    public EncryptionSync(NodeContext node, Tunnel tunnel) {
+    EncryptionSync(NodeContext node, Tunnel tunnel) {
         this.entities = node.entities();
         this.directory = node.settings().directory();
         this.model = node.model();

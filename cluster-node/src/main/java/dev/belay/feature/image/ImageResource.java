@@ -1,8 +1,5 @@
 package dev.belay.feature.image;
 
-import dev.belay.admin.ClusterReader;
-import dev.belay.admin.EntityRequests;
-import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.Asked;
 import dev.belay.decision.image.ImageInput;
@@ -36,15 +33,9 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /images}: what disks begin as and CD drives have, the same on all servers. */
-public final class ImageResource implements Resource {
+public record ImageResource(ApiContext api, Importer importer) implements Resource {
     private static final String PATH = "/api/v1/images";
     private static final String EXISTING = "List images: belay image list, or GET " + PATH;
-
-    private final ClusterReader reader;
-    private final EntityRequests entities;
-    private final Importer importer;
-    private final Carrier carrier;
-    private final ServerQueries servers;
 
     /** Makes a cluster image from a file on this server. */
     public interface Importer {
@@ -76,14 +67,6 @@ public final class ImageResource implements Resource {
      */
     public record LackingServer(ServerName server, String why) {}
 
-    public ImageResource(ApiContext api, Importer importer) {
-        this.reader = api.reader();
-        this.entities = api.entities();
-        this.importer = importer;
-        this.servers = api.servers();
-        this.carrier = api.carrier();
-    }
-
     @Override
     public void register(RouteTable routes) {
         routes.on("listImages", this::list);
@@ -94,14 +77,15 @@ public final class ImageResource implements Resource {
     private CompletionStage<HttpResponse> list(HttpRequest request) {
         Query.of(request);
         var caller = Caller.of(request);
-        return carrier.within(copies())
+        return api.carrier()
+                .within(copies())
                 .thenApply(copies ->
                         Answers.json(
                                 200,
-                                reader.state(Singletons.IMAGES).all().stream()
+                                api.state(Singletons.IMAGES).all().stream()
                                         .map(image -> view(image, copies, caller::mayAskFor))
                                         .toList(),
-                                Answers.current(reader.isCurrent())));
+                                Answers.current(api.reader().isCurrent())));
     }
 
     private ImageView view(
@@ -121,7 +105,7 @@ public final class ImageResource implements Resource {
                         .filter(server -> !why(copies, server, image).isEmpty())
                         .map(server -> new LackingServer(server, why(copies, server, image)))
                         .toList(),
-                ImageUsers.of(image, reader.vms()).stream().filter(isSeen).toList());
+                ImageUsers.of(image, api.reader().vms()).stream().filter(isSeen).toList());
     }
 
     private static String why(
@@ -149,25 +133,22 @@ public final class ImageResource implements Resource {
         }
         var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
         return refuseIfThere(name)
-                .thenCompose(_ -> carrier.within(importer.add(name, file, by)))
+                .thenCompose(_ -> api.carrier().within(importer.add(name, file, by)))
                 .thenApply(begun ->
                         Carrier.done(
                                 begun,
-                                refused ->
-                                        new Problem(
-                                                Code.CONFLICT,
-                                                Carrier.sentence(refused.message())
-                                                        + " Nothing was changed.",
-                                                "Fix the problem and try again.")))
+                                Carrier.conflict(
+                                        " Nothing was changed.", "Fix the problem and try again.")))
                 .thenApply(Answers::progress);
     }
 
     /** An image that no server has any more can be brought back, with the same bytes. */
     private CompletionStage<Boolean> refuseIfThere(String name) {
-        var known = reader.state(Singletons.IMAGES).find(name);
+        var known = api.state(Singletons.IMAGES).find(name);
         return known.isEmpty()
                 ? CompletableFuture.completedFuture(false)
-                : carrier.within(copies())
+                : api.carrier()
+                        .within(copies())
                         .thenApply(copies -> {
                             if (copies.keySet().stream()
                                     .anyMatch(
@@ -189,26 +170,27 @@ public final class ImageResource implements Resource {
      */
     private CompletionStage<HttpResponse> remove(String name, HttpRequest request) {
         Query.of(request);
-        if (!reader.isCurrent()) {
+        if (!api.reader().isCurrent()) {
             throw new ProblemException(
                     Code.NOT_READY,
                     "Cannot check whether the image is in use, because this node's VM list may be out of date. Nothing was changed.",
                     "Try again in a few seconds, or use another node.");
         }
-        var image = reader.state(Singletons.IMAGES).find(name).orElseThrow(() -> notFound(name));
-        var users = ImageUsers.of(image, reader.vms());
+        var image = api.state(Singletons.IMAGES).find(name).orElseThrow(() -> notFound(name));
+        var users = ImageUsers.of(image, api.reader().vms());
         if (!users.isEmpty()) {
             throw inUse(name, users);
         }
         var by = Caller.of(request);
         var wish = new ImageInput.RemoveImage(name);
-        return carrier.carry(
+        return api.carrier()
+                .carry(
                         new Carrier.Wish(
                                 "remove image " + name,
                                 PATH,
                                 "Retrying is safe: if the image was removed, the retry fails with 'image-not-found'",
                                 true),
-                        entities.request(Singletons.IMAGES, wish, Optional.of(by.asks(wish))),
+                        api.entities().request(Singletons.IMAGES, wish, Optional.of(by.asks(wish))),
                         refused -> refused(name, refused))
                 .thenCompose(_ -> removed(image, by));
     }
@@ -216,18 +198,19 @@ public final class ImageResource implements Resource {
     /** Takes the removal back if another node has made a VM of the image meanwhile. */
     private CompletionStage<HttpResponse> removed(ClusterImage image, Caller by) {
         var name = image.name();
-        var users = ImageUsers.of(image, reader.vms());
+        var users = ImageUsers.of(image, api.reader().vms());
         if (users.isEmpty()) {
             return CompletableFuture.completedFuture(Answers.json(200, Map.of("name", name)));
         }
         var wish = new ImageInput.AddImage(image);
-        return carrier.carry(
+        return api.carrier()
+                .carry(
                         new Carrier.Wish(
                                 "restore image " + name,
                                 PATH,
                                 "Retrying is safe: the image is kept as long as a VM uses it",
                                 true),
-                        entities.request(Singletons.IMAGES, wish, Optional.of(by.asks(wish))),
+                        api.entities().request(Singletons.IMAGES, wish, Optional.of(by.asks(wish))),
                         refused -> refused(name, refused))
                 .thenCompose(_ -> CompletableFuture.failedFuture(inUse(name, users)));
     }
@@ -265,9 +248,10 @@ public final class ImageResource implements Resource {
 
     /** Returns what each server that answers lacks of the images. */
     private CompletionStage<Map<ServerName, Map<String, String>>> copies() {
-        return reader.versionRefusal(ImageFeature.SINCE).isPresent()
+        return api.reader().versionRefusal(ImageFeature.SINCE).isPresent()
                 ? CompletableFuture.completedFuture(Map.of())
-                : servers.askAll(ServerDesk.ListImages::new)
+                : api.servers()
+                        .askAll(ServerDesk.ListImages::new)
                         .thenApply(answers ->
                                 answers.entrySet().stream()
                                         .collect(

@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * Sees each second which images the journal says that the cluster has, and fetches those that this
  * server lacks from another one. What nobody needs any more goes.
  */
-public final class ImageSync {
+final class ImageSync {
     private static final Logger LOG = LoggerFactory.getLogger(ImageSync.class);
     private static final Duration ANSWER = Duration.ofSeconds(3);
 

@@ -1,7 +1,5 @@
 package dev.belay.feature.membership;
 
-import dev.belay.admin.ClusterReader;
-import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.Decision.Reason;
@@ -20,7 +18,6 @@ import dev.belay.http.Answers;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
-import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
@@ -29,7 +26,6 @@ import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.input.Fields;
 import dev.belay.model.ServerName;
-import dev.belay.tls.Fingerprint;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -41,17 +37,11 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** Nodes join and leave: tokens and removals for operators, and the join itself. */
-public final class MembershipResource implements Resource {
+public record MembershipResource(ApiContext api, Members members) implements Resource {
     private static final int MOST_NAME = 60;
     private static final int MOST_ADDRESS = 255;
     private static final int MOST_KEY = 60;
     private static final int MOST_TOKEN = 60;
-
-    private final ClusterReader reader;
-    private final EntityRequests entities;
-    private final Members members;
-    private final Carrier carrier;
-    private final Optional<Fingerprint> certificate;
 
     /**
      * A token for one more node.
@@ -114,14 +104,6 @@ public final class MembershipResource implements Resource {
 
     private record Newcomer(MembershipInput.Enter wish, Optional<EncryptionInput.Admit> key) {}
 
-    public MembershipResource(ApiContext api, Members members) {
-        this.reader = api.reader();
-        this.entities = api.entities();
-        this.members = members;
-        this.certificate = api.endpoint().joinPort();
-        this.carrier = api.carrier();
-    }
-
     @Override
     public void register(RouteTable routes) {
         routes.on("inviteServer", this::invite);
@@ -140,14 +122,18 @@ public final class MembershipResource implements Resource {
                         Answers.json(
                                 201,
                                 new Ticket(
-                                        token + certificate.map(it -> "." + it).orElse(""),
+                                        token
+                                                + api.endpoint()
+                                                        .joinPort()
+                                                        .map(it -> "." + it)
+                                                        .orElse(""),
                                         ownAddress(),
                                         Instant.now().plus(MembershipLife.TOKEN_LASTS))));
     }
 
     private String ownAddress() {
-        return reader.nodes().stream()
-                .filter(node -> node.name().equals(reader.readiness().node()))
+        return api.reader().nodes().stream()
+                .filter(node -> node.name().equals(api.reader().readiness().node()))
                 .map(NodeInfo::address)
                 .findFirst()
                 .orElse("");
@@ -202,7 +188,7 @@ public final class MembershipResource implements Resource {
     /** The new node gets its answer when its key is told: the others know by that whom to hear. */
     private CompletionStage<HttpResponse> join(
             MembershipInput.Enter wish, Optional<EncryptionInput.Admit> key) {
-        var encryption = reader.state(Singletons.ENCRYPTION);
+        var encryption = api.state(Singletons.ENCRYPTION);
         if (encryption.wanted() && key.isEmpty()) {
             throw new ProblemException(
                     Code.CONFLICT,
@@ -246,21 +232,18 @@ public final class MembershipResource implements Resource {
         if (key.isEmpty()) {
             // The new node will read all that ever was, and must not follow what is over.
             return CompletableFuture.completedFuture(
-                    Optional.of(reader.state(Singletons.ENCRYPTION))
+                    Optional.of(api.state(Singletons.ENCRYPTION))
                             .filter(past -> past.changes() > 0));
         }
-        return carrier.carry(
+        return api.carrier()
+                .carry(
                         new Carrier.Wish(
                                 "register key of " + key.get().node(),
                                 "/api/v1/cluster/encryption",
                                 "Retrying is safe: the same token and name give the same result",
                                 true),
-                        entities.request(Singletons.ENCRYPTION, key.get(), Optional.empty()),
-                        refused ->
-                                new Problem(
-                                        Code.CONFLICT,
-                                        Carrier.sentence(refused.message()),
-                                        "Fix the problem and join again."))
+                        api.entities().request(Singletons.ENCRYPTION, key.get(), Optional.empty()),
+                        Carrier.conflict("Fix the problem and join again."))
                 .thenApply(Optional::of);
     }
 
@@ -287,26 +270,20 @@ public final class MembershipResource implements Resource {
 
     private CompletionStage<MemberList> carry(
             Optional<Caller> caller, String what, MembershipInput wish, String repeat) {
-        return carrier.carry(
-                new Carrier.Wish(what, "/api/v1/servers", repeat, true),
-                members.isStored()
-                        ? entities.request(
-                                Singletons.MEMBERS, wish, caller.map(it -> it.asks(wish)))
-                        : CompletableFuture.completedFuture(
-                                new Reply.Refused<>(
-                                        Reason.UNSUPPORTED, MembershipLife.IN_CONFIGURATION)),
-                MembershipResource::refused);
-    }
-
-    private static Problem refused(Reply.Refused<MemberList> refused) {
-        return new Problem(
-                switch (refused.reason()) {
-                    case NOT_FOUND -> Code.SERVER_NOT_FOUND;
-                    case EXISTS, CONFLICT -> Code.CONFLICT;
-                    case UNSUPPORTED -> Code.UNSUPPORTED;
-                },
-                Carrier.sentence(refused.message()),
-                "Nothing was changed.");
+        return api.carrier()
+                .carry(
+                        new Carrier.Wish(what, "/api/v1/servers", repeat, true),
+                        members.isStored()
+                                ? api.entities()
+                                        .request(
+                                                Singletons.MEMBERS,
+                                                wish,
+                                                caller.map(it -> it.asks(wish)))
+                                : CompletableFuture.completedFuture(
+                                        new Reply.Refused<>(
+                                                Reason.UNSUPPORTED,
+                                                MembershipLife.IN_CONFIGURATION)),
+                        Carrier.byReason(Code.SERVER_NOT_FOUND, "Nothing was changed."));
     }
 
     private static boolean isName(String text) {

@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
  * <p>A node votes until Raft does without it, whatever the list says: if it stopped before, the
  * others could be too few to let it go.
  */
-public final class MembershipSync {
+final class MembershipSync {
     /** A change of voters is over after so many looks, of which there is one each second. */
     private static final int LONGER_THAN_A_CHANGE = 30;
 
@@ -55,7 +55,7 @@ public final class MembershipSync {
      * @param startAnew ends this process at once, to start again with another vote
      * @param leave ends this process for good: the node is no longer in the cluster
      */
-    public MembershipSync(NodeContext node, SavedMembers copy, Runnable startAnew, Runnable leave) {
+    MembershipSync(NodeContext node, SavedMembers copy, Runnable startAnew, Runnable leave) {
         this.entities = node.entities();
         this.settings = node.settings();
         this.copy = copy;

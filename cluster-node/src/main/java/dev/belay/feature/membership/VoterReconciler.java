@@ -14,23 +14,12 @@ import java.util.stream.Collectors;
 /**
  * While this node leads the journal, compares each second who shall vote, by the list of nodes,
  * with who does, and lets Raft take one step. Whoever leads next goes on from what there is then.
+ *
+ * @param port that of all voters' Raft peers
  */
-public final class VoterReconciler {
+record VoterReconciler(ClusterModel model, RaftJournal journal, int port) {
     /** Longer than the journal gives a step. */
     private static final Duration STEP = Duration.ofSeconds(20);
-
-    private final ClusterModel model;
-    private final RaftJournal journal;
-    private final int port;
-
-    /**
-     * @param port that of all voters' Raft peers
-     */
-    public VoterReconciler(ClusterModel model, RaftJournal journal, int port) {
-        this.model = model;
-        this.journal = journal;
-        this.port = port;
-    }
 
     void look() throws InterruptedException {
         long read = model.newest(Singletons.MEMBERS.persistenceId());

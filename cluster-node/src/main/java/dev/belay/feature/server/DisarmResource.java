@@ -1,7 +1,5 @@
 package dev.belay.feature.server;
 
-import dev.belay.admin.ClusterReader;
-import dev.belay.admin.EntityRequests;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterLife;
 import dev.belay.decision.cluster.ClusterState;
@@ -25,19 +23,9 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /disarm} and {@code /arm}: automatic moves, off for a while and on again. */
-public final class DisarmResource implements Resource {
+record DisarmResource(ApiContext api) implements Resource {
     private static final int MOST_REASON = 200;
     private static final int MOST_BY = 60;
-
-    private final ClusterReader reader;
-    private final EntityRequests entities;
-    private final Carrier carrier;
-
-    public DisarmResource(ApiContext api) {
-        this.reader = api.reader();
-        this.entities = api.entities();
-        this.carrier = api.carrier();
-    }
 
     @Override
     public void register(RouteTable routes) {
@@ -49,7 +37,7 @@ public final class DisarmResource implements Resource {
     private CompletionStage<HttpResponse> show(HttpRequest request) {
         Query.of(request);
         return CompletableFuture.completedFuture(
-                Answers.json(200, DisarmView.of(reader.cluster())));
+                Answers.json(200, DisarmView.of(api.reader().cluster())));
     }
 
     private CompletionStage<HttpResponse> disarm(HttpRequest request) {
@@ -90,9 +78,10 @@ public final class DisarmResource implements Resource {
 
     private CompletionStage<HttpResponse> carry(
             Caller caller, String what, ClusterInput.Request wish, String repeat) {
-        return carrier.carry(
+        return api.carrier()
+                .carry(
                         new Carrier.Wish(what, "/api/v1/disarm", repeat, true),
-                        entities.request(wish, caller.asks(wish)),
+                        api.entities().request(wish, caller.asks(wish)),
                         DisarmResource::refused)
                 .thenApply(state -> Answers.json(200, DisarmView.of(state)));
     }

@@ -1,7 +1,5 @@
 package dev.belay.feature.server;
 
-import dev.belay.admin.ClusterReader;
-import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
@@ -11,7 +9,6 @@ import dev.belay.http.Answers;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
-import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.Query;
 import dev.belay.http.RequestBody;
@@ -21,7 +18,6 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
@@ -29,24 +25,11 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /servers}: every node of the cluster, witnesses too, as this node sees them. */
-public final class ServerResource implements Resource {
+record ServerResource(
+        ApiContext api, Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmission)
+        implements Resource {
     private static final int MOST_NAME = 60;
     private static final String RESTART = "restartVms";
-
-    private final ClusterReader reader;
-    private final EntityRequests entities;
-    private final Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmission;
-    private final Carrier carrier;
-    private final NodeLookup lookup;
-
-    public ServerResource(
-            ApiContext api, Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmission) {
-        this.reader = api.reader();
-        this.entities = api.entities();
-        this.readmission = readmission;
-        this.lookup = new NodeLookup(api.reader());
-        this.carrier = api.carrier();
-    }
 
     @Override
     public void register(RouteTable routes) {
@@ -62,27 +45,20 @@ public final class ServerResource implements Resource {
     private CompletionStage<HttpResponse> list(HttpRequest request) {
         Query.of(request);
         var caller = Caller.of(request);
-        return CompletableFuture.completedFuture(
-                Answers.json(
-                        200,
-                        lookup.nodes().map(node -> shown(node, caller)).toList(),
-                        Answers.current(reader.isCurrent())));
+        return api.show(
+                new NodeLookup(api.reader()).nodes().map(node -> shown(node, caller)).toList());
     }
 
     private CompletionStage<HttpResponse> show(String name, HttpRequest request) {
         Query.of(request);
-        return CompletableFuture.completedFuture(
-                Answers.json(
-                        200,
-                        shown(lookup.node(name), Caller.of(request)),
-                        Answers.current(reader.isCurrent())));
+        return api.show(shown(new NodeLookup(api.reader()).node(name), Caller.of(request)));
     }
 
     private CompletionStage<HttpResponse> release(String name, HttpRequest request) {
         Query.of(request);
         return carry(
                 Caller.of(request),
-                lookup.server(name),
+                new NodeLookup(api.reader()).server(name),
                 new ServerInput.EndQuarantine(),
                 "Retrying is safe: releasing a server that is not quarantined has no effect");
     }
@@ -91,7 +67,7 @@ public final class ServerResource implements Resource {
         boolean restart = Query.of(request, RESTART).flag(RESTART, false);
         return carry(
                 Caller.of(request),
-                lookup.server(name),
+                new NodeLookup(api.reader()).server(name),
                 new ServerInput.BeginMaintenance(restart),
                 "Retrying is safe: a server in maintenance mode stays in maintenance mode");
     }
@@ -100,14 +76,14 @@ public final class ServerResource implements Resource {
         Query.of(request);
         return carry(
                 Caller.of(request),
-                lookup.server(name),
+                new NodeLookup(api.reader()).server(name),
                 new ServerInput.EndMaintenance(),
                 "Retrying is safe: activating an active server has no effect");
     }
 
     private CompletionStage<HttpResponse> confirmOff(String name, HttpRequest request) {
         Query.of(request);
-        var server = lookup.server(name);
+        var server = new NodeLookup(api.reader()).server(name);
         RequestBody.read(
                 (HttpEntity.Strict) request.entity(),
                 "the field confirm",
@@ -125,7 +101,7 @@ public final class ServerResource implements Resource {
 
     private CompletionStage<HttpResponse> readmit(String name, HttpRequest request) {
         Query.of(request);
-        var node = lookup.node(name);
+        var node = new NodeLookup(api.reader()).node(name);
         return carry(
                 node,
                 "Readmission",
@@ -138,7 +114,7 @@ public final class ServerResource implements Resource {
         return carry(
                 server,
                 request.getClass().getSimpleName(),
-                entities.request(server.name(), request, caller.asks(request)),
+                api.entities().request(server.name(), request, caller.asks(request)),
                 repeat);
     }
 
@@ -150,19 +126,14 @@ public final class ServerResource implements Resource {
                         "/api/v1/servers/" + node.name(),
                         repeat,
                         true);
-        return carrier.carry(wish, asked, this::refused)
+        return api.carrier()
+                .carry(
+                        wish,
+                        asked,
+                        Carrier.byReason(
+                                Code.SERVER_NOT_FOUND,
+                                "Check the server's status: belay server list, belay server show, or the 'explanation' field of GET /api/v1/servers."))
                 .thenApply(carried -> Answers.json(202, shown(carried, Caller.ROOT)));
-    }
-
-    private Problem refused(Reply.Refused<NodeInfo> refused) {
-        return new Problem(
-                switch (refused.reason()) {
-                    case NOT_FOUND -> Code.SERVER_NOT_FOUND;
-                    case EXISTS, CONFLICT -> Code.CONFLICT;
-                    case UNSUPPORTED -> Code.UNSUPPORTED;
-                },
-                Carrier.sentence(refused.message()),
-                "Check the server's status: belay server list, belay server show, or the 'explanation' field of GET /api/v1/servers.");
     }
 
     private static Incarnation incarnation(NodeInfo server) {
@@ -176,13 +147,13 @@ public final class ServerResource implements Resource {
         return NodeView.of(
                 node.withVms(node.vms().stream().filter(caller::mayAskFor).toList()),
                 secondaries(node).stream().filter(caller::mayAskFor).toList(),
-                MaintenanceView.of(node, reader).map(now -> now.seenBy(caller)),
-                reader.cluster().disarming(),
-                reader.view().votes());
+                MaintenanceView.of(node, api.reader()).map(now -> now.seenBy(caller)),
+                api.reader().cluster().disarming(),
+                api.reader().view().votes());
     }
 
     private List<VmName> secondaries(NodeInfo node) {
-        return reader.vms().stream()
+        return api.reader().vms().stream()
                 .filter(vm ->
                         Rights.secondary(vm)
                                 .filter(right -> right.server().equals(node.name()))

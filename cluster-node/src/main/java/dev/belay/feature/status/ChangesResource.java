@@ -25,7 +25,7 @@ import org.apache.pekko.util.ByteString;
  * stream repeats itself, as a browser hides comments from its page, which could not tell a quiet
  * cluster from a cut wire.
  */
-public final class ChangesResource extends AllDirectives implements Resource {
+final class ChangesResource extends AllDirectives implements Resource {
     /** Nobody sees more pictures in a second than this leaves. */
     private static final Duration PACE = Duration.ofMillis(250);
 
@@ -41,7 +41,7 @@ public final class ChangesResource extends AllDirectives implements Resource {
 
     private final ClusterReader reader;
 
-    public ChangesResource(ApiContext api) {
+    ChangesResource(ApiContext api) {
         this.reader = api.reader();
     }
 

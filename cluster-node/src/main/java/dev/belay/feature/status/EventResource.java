@@ -30,7 +30,7 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
 /** {@code /events}: the journal's global order, in pages and as a stream. */
-public final class EventResource extends AllDirectives implements Resource {
+final class EventResource extends AllDirectives implements Resource {
     private static final int MOST = 1000;
     private static final int USUAL = 100;
     private static final ContentType TYPE = MediaTypes.TEXT_EVENT_STREAM.toContentType();
@@ -42,7 +42,7 @@ public final class EventResource extends AllDirectives implements Resource {
     private final JournalFeed feed;
     private final Limits limits;
 
-    public EventResource(JournalFeed feed, Limits limits) {
+    EventResource(JournalFeed feed, Limits limits) {
         this.feed = feed;
         this.limits = limits;
     }

@@ -1,7 +1,6 @@
 package dev.belay.feature.status;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.admin.ClusterReader;
 import dev.belay.decision.cluster.Disarming;
 import dev.belay.http.Admitted;
 import dev.belay.http.Answers;
@@ -21,12 +20,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /health}: live says that this process answers, ready that it can do its work. */
-public final class HealthResource implements Resource {
-    private final ClusterReader reader;
-
-    public HealthResource(ApiContext api) {
-        this.reader = api.reader();
-    }
+record HealthResource(ApiContext api) implements Resource {
 
     @Override
     public void register(RouteTable routes) {
@@ -44,8 +38,8 @@ public final class HealthResource implements Resource {
             return isReady(request);
         }
         Query.of(request);
-        var readiness = reader.readiness();
-        var disarming = reader.cluster().disarming().map(Disarming::inWords);
+        var readiness = api.reader().readiness();
+        var disarming = api.reader().cluster().disarming().map(Disarming::inWords);
         if (readiness.ready()) {
             var body = Json.MAPPER.<ObjectNode>valueToTree(readiness);
             body.put("disarmed", disarming.orElse(null));
@@ -68,7 +62,7 @@ public final class HealthResource implements Resource {
     /** Answers a caller whom this node does not know, and tells nothing else about the cluster. */
     private CompletionStage<HttpResponse> isReady(HttpRequest request) {
         Query.of(request);
-        if (!reader.readiness().ready()) {
+        if (!api.reader().readiness().ready()) {
             throw new ProblemException(
                     Code.NOT_READY,
                     "This node is not ready.",

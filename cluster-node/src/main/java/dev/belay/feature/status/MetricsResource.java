@@ -1,6 +1,5 @@
 package dev.belay.feature.status;
 
-import dev.belay.admin.ClusterReader;
 import dev.belay.cluster.DurationTally;
 import dev.belay.cluster.DurationTally.Counted;
 import dev.belay.decision.Component.Health;
@@ -57,7 +56,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
  * the whole cluster. The latter only while it follows the others, so that an old figure never
  * contradicts a new one.
  */
-public final class MetricsResource implements Resource {
+public record MetricsResource(ApiContext api, Local local) implements Resource {
     private static final double BYTES_PER_MIB = 1024.0 * 1024;
 
     /**
@@ -70,14 +69,6 @@ public final class MetricsResource implements Resource {
             Supplier<List<LockstepFigures>> lockstep,
             Supplier<Optional<DurationTally.Counted>> leaseRenewals,
             Supplier<DurationTally.Counted> journalAppends) {}
-
-    private final ClusterReader reader;
-    private final Local local;
-
-    public MetricsResource(ApiContext api, Local local) {
-        this.reader = api.reader();
-        this.local = local;
-    }
 
     @Override
     public void register(RouteTable routes) {
@@ -107,7 +98,7 @@ public final class MetricsResource implements Resource {
                         "belay_journal_append_seconds",
                         "Time taken to commit this node's writes to the cluster log.",
                         local.journalAppends().get()));
-        var seen = ClusterObserver.by(reader, caller);
+        var seen = ClusterObserver.by(api.reader(), caller);
         if (seen.isCurrent()) {
             var conditions = seen.conditions();
             all.addAll(vms(seen, conditions));
@@ -174,11 +165,11 @@ public final class MetricsResource implements Resource {
 
     /** How the parts of this server are. */
     private MetricSnapshot components() {
-        var self = reader.readiness().node();
+        var self = api.reader().readiness().node();
         return gauge(
                 "belay_component_health",
                 "Health of a server component: 0 healthy, 1 unknown, 2 degraded, 3 failed.",
-                reader.nodes().stream()
+                api.reader().nodes().stream()
                         .filter(node -> node.name().equals(self))
                         .flatMap(node -> node.server().flatMap(ServerState::live).stream())
                         .flatMap(live -> live.components().stream())

@@ -33,7 +33,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** The cluster at one glance: how it is, what to do, and what would follow if a node died. */
-public final class OverviewResource implements Resource {
+final class OverviewResource implements Resource {
     /** Forecasts for more servers than these take too long to be part of each overview. */
     private static final int MOST_FORECASTS = 8;
 
@@ -51,7 +51,7 @@ public final class OverviewResource implements Resource {
             List<String> urls,
             OverviewView overview) {}
 
-    public OverviewResource(ApiContext api) {
+    OverviewResource(ApiContext api) {
         this.reader = api.reader();
     }
 

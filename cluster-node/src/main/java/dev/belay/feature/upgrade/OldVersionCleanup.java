@@ -10,7 +10,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Deletes versions of Belay that this machine does not need any more. */
-public final class OldVersionCleanup {
+final class OldVersionCleanup {
     private static final Logger LOG = LoggerFactory.getLogger(OldVersionCleanup.class);
     private static final Duration PAUSE = Duration.ofMinutes(10);
 

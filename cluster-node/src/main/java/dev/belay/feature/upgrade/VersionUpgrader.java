@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * Sees each second which builds the nodes run. While this node leads the journal, it gives the
  * cluster its next version when all have understood that for long enough.
  */
-public final class VersionUpgrader implements Upgrade {
+final class VersionUpgrader implements Upgrade {
     private static final Logger LOG = LoggerFactory.getLogger(VersionUpgrader.class);
 
     /** How long nodes must have been up where no VM makes anybody want to go back. */
@@ -45,7 +45,7 @@ public final class VersionUpgrader implements Upgrade {
      * @param lifelines the port of the other nodes' lifelines
      * @param remember notes in this node's data folder that builds without this version are too old
      */
-    public VersionUpgrader(
+    VersionUpgrader(
             NodeVersions nodes,
             RaftJournal journal,
             Duration patience,

@@ -1,6 +1,5 @@
 package dev.belay.feature.vm;
 
-import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.Past;
@@ -29,20 +28,8 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /disks}: the files of mirrored disks on all servers, also of VMs that were deleted. */
-public final class DiskResource implements Resource {
+public record DiskResource(ApiContext api) implements Resource {
     private static final String LOOK = "List disk files: belay vm disks, or GET /api/v1/disks.";
-
-    private final ClusterReader reader;
-    private final EntityRequests entities;
-    private final VmQueries queries;
-    private final Carrier carrier;
-
-    public DiskResource(ApiContext api) {
-        this.reader = api.reader();
-        this.entities = api.entities();
-        this.queries = new VmQueries(api.reader(), api.servers());
-        this.carrier = api.carrier();
-    }
 
     /**
      * @param silent servers that did not answer: what they have is not in the list
@@ -71,7 +58,7 @@ public final class DiskResource implements Resource {
     }
 
     /** Removes one file, which the request names as the list does. */
-    public CompletionStage<HttpResponse> remove(HttpRequest request) {
+    CompletionStage<HttpResponse> remove(HttpRequest request) {
         var query = Query.of(request, "server", "path");
         var server = required(query, "server");
         var path = required(query, "path");
@@ -94,7 +81,8 @@ public final class DiskResource implements Resource {
                     if (!view.free()) {
                         throw refusal(view.explanation());
                     }
-                    return carrier.within(queries.remove(server, file))
+                    return api.carrier()
+                            .within(new VmQueries(api).remove(server, file))
                             .thenApply(refused -> {
                                 refused.ifPresent(why -> {
                                     throw refusal(why);
@@ -105,11 +93,11 @@ public final class DiskResource implements Resource {
     }
 
     private CompletionStage<Map<ServerName, List<DiskFile>>> files() {
-        return carrier.within(queries.diskFiles());
+        return api.carrier().within(new VmQueries(api).diskFiles());
     }
 
     private DiskFileView view(ServerName server, DiskFile file, Optional<VmState> state) {
-        return reader.vms().stream()
+        return api.reader().vms().stream()
                 .map(VmState.Present::vm)
                 .filter(vm -> isLegacyOf(vm.past(), file))
                 .findFirst()
@@ -143,7 +131,7 @@ public final class DiskResource implements Resource {
     }
 
     private List<ServerName> silent(Map<ServerName, List<DiskFile>> files) {
-        return reader.nodes().stream()
+        return api.reader().nodes().stream()
                 .filter(node -> node.role().equals("server"))
                 .map(NodeInfo::name)
                 .filter(name -> !files.containsKey(name))
@@ -171,7 +159,8 @@ public final class DiskResource implements Resource {
      * needs.
      */
     private CompletionStage<Optional<VmState>> state(VmName vm) {
-        return carrier.within(entities.show(vm))
+        return api.carrier()
+                .within(api.entities().show(vm))
                 .thenApply(shown -> Optional.of(shown).filter(EntityRequests.Shown::current))
                 .exceptionally(_ -> Optional.empty())
                 .thenApply(shown -> shown.map(EntityRequests.Shown::state));

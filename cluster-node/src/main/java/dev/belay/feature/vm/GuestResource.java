@@ -1,20 +1,16 @@
 package dev.belay.feature.vm;
 
-import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.http.Admitted;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Carrier;
-import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.model.VmName;
 import dev.belay.replica.GuestDoor;
 import dev.belay.server.GuestStreams;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.http.javadsl.model.AttributeKeys;
 import org.apache.pekko.http.javadsl.model.ContentTypes;
@@ -33,19 +29,9 @@ import org.apache.pekko.util.ByteString;
 /**
  * A guest's screen and console: what people use before it has a network, or when that is broken.
  */
-public final class GuestResource implements Resource {
+record GuestResource(ApiContext api) implements Resource {
     /** What viewers in browsers call a stream of bytes, if they call it anything. */
     private static final String PROTOCOL = "binary";
-
-    private final VmQueries queries;
-    private final Carrier carrier;
-    private final Function<VmName, CompletionStage<Present>> vms;
-
-    public GuestResource(ApiContext api) {
-        this.queries = new VmQueries(api.reader(), api.servers());
-        this.carrier = api.carrier();
-        this.vms = VmResource.finder(api);
-    }
 
     @Override
     public void register(RouteTable routes) {
@@ -125,17 +111,15 @@ public final class GuestResource implements Resource {
 
     private CompletionStage<GuestStreams> open(String name, GuestDoor door) {
         var vm = VmResource.name(name);
-        return vms.apply(vm)
-                .thenCompose(there -> carrier.within(queries.open(there, door)))
+        return VmResource.finder(api)
+                .apply(vm)
+                .thenCompose(there -> api.carrier().within(new VmQueries(api).open(there, door)))
                 .thenApply(opened ->
                         Carrier.done(
                                 opened,
-                                refused ->
-                                        new Problem(
-                                                Code.CONFLICT,
-                                                Carrier.sentence(refused.message()),
-                                                "Check the VM's status: belay vm show %s, or GET /api/v1/vms/%s."
-                                                        .formatted(vm, vm))));
+                                Carrier.conflict(
+                                        "Check the VM's status: belay vm show %s, or GET /api/v1/vms/%s."
+                                                .formatted(vm, vm))));
     }
 
     private static ProblemException noWebSocket(GuestDoor door) {

@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  * Finds the images of the cluster that a specification names. The VM keeps their sums, so that each
  * server begins its disks as the same bytes.
  */
-public record ImageResolver(Images known) {
+record ImageResolver(Images known) {
     static ImageResolver of(ClusterReader reader) {
         return new ImageResolver(reader.state(Singletons.IMAGES));
     }

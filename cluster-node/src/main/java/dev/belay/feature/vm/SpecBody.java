@@ -16,9 +16,9 @@ final class SpecBody {
     /**
      * @param several whether they came as several documents or as a list; the answer is a list then
      */
-    public record Specs(List<VmSpec> all, boolean several) {}
+    record Specs(List<VmSpec> all, boolean several) {}
 
-    public static Specs specs(HttpEntity.Strict body) {
+    static Specs specs(HttpEntity.Strict body) {
         var syntax = RequestBody.syntax(body.getContentType());
         return switch (SpecParser.parse(RequestBody.text(body, A_SPEC), syntax)) {
             case SpecParser.Parsed(var spec) -> new Specs(List.of(spec), false);
@@ -30,7 +30,7 @@ final class SpecBody {
     }
 
     /** Whether one of the specifications in the body has a value for that field. */
-    public static boolean names(HttpEntity.Strict body, String field) {
+    static boolean names(HttpEntity.Strict body, String field) {
         return SpecParser.objects(
                         RequestBody.text(body, A_SPEC), RequestBody.syntax(body.getContentType()))
                 .anyMatch(node -> node.hasNonNull(field));

@@ -7,6 +7,7 @@ import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.entity.Reply;
+import dev.belay.http.ApiContext;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmSpec;
@@ -42,6 +43,10 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                     List.of("no response within %d s".formatted(ServerQueries.TIMEOUT.toSeconds())),
                     List.of(),
                     Map.of());
+
+    VmQueries(ApiContext api) {
+        this(api.reader(), api.servers());
+    }
 
     /** Returns what each reachable server has against a specification. */
     CompletionStage<Map<ServerName, Fitness>> check(VmSpec spec) {

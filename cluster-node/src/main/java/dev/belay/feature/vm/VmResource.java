@@ -62,7 +62,7 @@ public final class VmResource {
     /**
      * @param caller whose requests it carries
      */
-    public VmResource(ApiContext api, Caller caller) {
+    VmResource(ApiContext api, Caller caller) {
         this.reader = api.reader();
         this.entities = api.entities();
         this.queries = new VmQueries(api.reader(), api.servers());
@@ -412,7 +412,7 @@ public final class VmResource {
     private record Existing(Present state, boolean current) {}
 
     /** The VM, or the problem that there is none. */
-    public CompletionStage<Present> present(VmName vm) {
+    CompletionStage<Present> present(VmName vm) {
         return existing(vm).thenApply(Existing::state);
     }
 
