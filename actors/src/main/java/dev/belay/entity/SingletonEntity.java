@@ -4,7 +4,6 @@ import dev.belay.decision.Decision;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.access.Asked;
 import dev.belay.entity.ClusterEntity.Message;
-
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
