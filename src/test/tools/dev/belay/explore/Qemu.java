@@ -1,6 +1,7 @@
 package dev.belay.explore;
 
 import dev.belay.model.RunRight;
+import io.soabase.recordbuilder.core.RecordBuilder;
 
 /**
  * A replica's processes on a server: QEMU, or the storage daemon that keeps a copy of disks, and
@@ -16,6 +17,7 @@ import dev.belay.model.RunRight;
  * @param muted nothing it sends gets out, whatever is granted
  * @param stored its server knows that the journal says that it is in lockstep
  */
+@RecordBuilder
 record Qemu(
         RunRight right,
         boolean starting,
@@ -75,17 +77,10 @@ record Qemu(
     }
 
     Qemu part(QemuBond now) {
-        return new Qemu(
-                right,
-                starting,
-                held,
-                paused,
-                leash,
-                deadline,
-                gate,
-                now,
-                muted,
-                stored && now.isKnownInLockstep());
+        return QemuBuilder.builder(this)
+                .part(now)
+                .stored(stored && now.isKnownInLockstep())
+                .build();
     }
 
     Qemu muted(boolean now) {
@@ -99,17 +94,12 @@ record Qemu(
      */
     Qemu continued(boolean holds) {
         return paused && !holds
-                ? new Qemu(
-                        right,
-                        starting,
-                        false,
-                        false,
-                        Leash.STOPPED,
-                        deadline,
-                        Integer.MAX_VALUE,
-                        part,
-                        muted,
-                        stored)
+                ? QemuBuilder.builder(this)
+                        .held(false)
+                        .paused(false)
+                        .leash(Leash.STOPPED)
+                        .gate(Integer.MAX_VALUE)
+                        .build()
                 : held(false);
     }
 
@@ -124,31 +114,18 @@ record Qemu(
 
     /** By the quorum's word, which wakes it if its leash had paused it. */
     Qemu granted(int until) {
-        return new Qemu(
-                right,
-                starting,
-                held,
-                paused && leash != Leash.WATCHES,
-                leash,
-                leash == Leash.WATCHES ? Math.max(deadline, until) : deadline,
-                Math.max(gate, until),
-                part,
-                muted,
-                stored);
+        return QemuBuilder.builder(this)
+                .paused(paused && leash != Leash.WATCHES)
+                .deadline(leash == Leash.WATCHES ? Math.max(deadline, until) : deadline)
+                .gate(Math.max(gate, until))
+                .build();
     }
 
     /** With times as they are left, for telling worlds apart. */
     Qemu relativeTo(int clock) {
-        return new Qemu(
-                right,
-                starting,
-                held,
-                paused,
-                leash,
-                Math.max(0, deadline - clock),
-                Math.max(0, gate - clock),
-                part,
-                muted,
-                stored);
+        return QemuBuilder.builder(this)
+                .deadline(Math.max(0, deadline - clock))
+                .gate(Math.max(0, gate - clock))
+                .build();
     }
 }

@@ -8,6 +8,7 @@ import dev.belay.model.Level;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -31,6 +32,7 @@ import java.util.Set;
  *     automatic moves
  * @param off rules that are switched off
  */
+@RecordBuilder
 public record Setup(
         List<ServerName> servers,
         List<VmName> vms,
@@ -96,65 +98,26 @@ public record Setup(
     }
 
     Setup mirrored(boolean copies) {
-        return new Setup(
-                servers,
-                vms,
-                lease,
-                margin,
-                second,
-                agents,
-                shared,
-                level,
-                copies,
-                maintenance,
-                operator,
-                off);
+        return SetupBuilder.builder(this).mirrored(copies).build();
     }
 
     /** Somebody works on servers now and then. */
     Setup maintained(boolean somebody) {
-        return new Setup(
-                servers, vms, lease, margin, second, agents, shared, level, mirrored, somebody,
-                operator, off);
+        return SetupBuilder.builder(this).maintenance(somebody).build();
     }
 
     /** An operator changes lease terms and disarms automatic moves now and then. */
     Setup operated(boolean somebody) {
-        return new Setup(
-                servers,
-                vms,
-                lease,
-                margin,
-                second,
-                agents,
-                shared,
-                level,
-                mirrored,
-                maintenance,
-                somebody,
-                off);
+        return SetupBuilder.builder(this).operator(somebody).build();
     }
 
     /** Time as coarse as it can be, so that a search sees much of it. */
     Setup coarse() {
-        return new Setup(
-                servers, vms, 2, 2, 0, agents, shared, level, mirrored, maintenance, operator, off);
+        return SetupBuilder.builder(this).lease(2).margin(2).second(0).build();
     }
 
     Setup with(boolean fenceAgents, boolean sharedDisks) {
-        return new Setup(
-                servers,
-                vms,
-                lease,
-                margin,
-                second,
-                fenceAgents,
-                sharedDisks,
-                level,
-                mirrored,
-                maintenance,
-                operator,
-                off);
+        return SetupBuilder.builder(this).agents(fenceAgents).shared(sharedDisks).build();
     }
 
     boolean isCoarse() {

@@ -2,6 +2,7 @@ package dev.belay.admin;
 
 import dev.belay.cluster.ClusterVersion;
 import dev.belay.cluster.NodeVersions;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.Asked;
@@ -113,7 +114,7 @@ public final class AdminActor {
                         .tell(signs ? new ClusterEntity.Signed(by, request) : request);
             }
             case ToSingleton<?, ?>(var singleton, var request)
-                    when admits(request.input(), request.replyTo()) ->
+                    when isFounding(singleton) || admits(request.input(), request.replyTo()) ->
                     sharding.entityRefFor(SingletonEntity.key(singleton.region()), singleton.id())
                             .tell(request);
             case ToVm _, ToServer _, ToCluster _, ToSingleton<?, ?> _ -> {} // Refused.
@@ -123,6 +124,11 @@ public final class AdminActor {
             case QueryServer(var server, var question) -> servers.accept(server, question);
         }
         return Behaviors.same();
+    }
+
+    /** A new cluster is at the first version for a moment; the member list itself explains that. */
+    private boolean isFounding(Singleton<?, ?, ?> singleton) {
+        return singleton.equals(Singletons.MEMBERS) && versions.cluster() == ClusterVersion.FIRST;
     }
 
     /** Replies with a refusal if the cluster version does not allow the input. */

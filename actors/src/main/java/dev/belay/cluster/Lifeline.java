@@ -2,6 +2,7 @@ package dev.belay.cluster;
 
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
+import dev.belay.os.Waiting;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -240,17 +241,9 @@ public final class Lifeline implements AutoCloseable {
             } catch (IOException e) {
                 if (!socket.isClosed()) {
                     LOG.warn("liveness port could not accept a connection: {}", e.getMessage());
-                    pause();
+                    Waiting.millis(100);
                 }
             }
-        }
-    }
-
-    private static void pause() {
-        try {
-            Thread.sleep(100);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
         }
     }
 

@@ -4,6 +4,7 @@ import static dev.belay.cluster.Lifeline.ASCII;
 import static dev.belay.cluster.Lifeline.VERSION;
 
 import dev.belay.decision.server.Presence.ConnectResult;
+import dev.belay.os.Waiting;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -141,7 +142,7 @@ final class LifelineWatch {
             refused();
         } else {
             seen.look(ConnectResult.SILENT, ConnectResult.SILENT);
-            pause(BETWEEN_REFUSALS);
+            Waiting.millis(BETWEEN_REFUSALS);
         }
     }
 
@@ -155,7 +156,7 @@ final class LifelineWatch {
         } else {
             seen.look(ConnectResult.SILENT, ConnectResult.SILENT);
         }
-        pause(BETWEEN_REFUSALS);
+        Waiting.millis(BETWEEN_REFUSALS);
     }
 
     private ConnectResult connect(int port) {
@@ -169,13 +170,5 @@ final class LifelineWatch {
 
     private InetSocketAddress address(int port) {
         return new InetSocketAddress(server.address(), port);
-    }
-
-    private static void pause(int millis) {
-        try {
-            Thread.sleep(millis);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
     }
 }

@@ -49,7 +49,8 @@ public final class Singletons {
                     AccessEvent.class,
                     Accounts.NEW,
                     AccessLife::decide,
-                    AccessLife::apply);
+                    AccessLife::apply,
+                    accounts -> "accounts after %d changes".formatted(accounts.changes()));
     public static final Singleton<EncryptionInput, EncryptionEvent, Encryption> ENCRYPTION =
             new Singleton<>(
                     SHARED_REGION,
@@ -65,7 +66,8 @@ public final class Singletons {
                     ImageEvent.class,
                     Images.NEW,
                     ImageLife::decide,
-                    ImageLife::apply);
+                    ImageLife::apply,
+                    images -> images.all().size() + " images");
     public static final Singleton<DrillPlanInput, DrillPlanEvent, DrillPlan> DRILLS =
             new Singleton<>(
                     SHARED_REGION,

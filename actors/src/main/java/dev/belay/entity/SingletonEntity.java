@@ -72,9 +72,11 @@ public final class SingletonEntity<I, E, S> extends DecidingEntity<Message, I, E
         throw new IllegalArgumentException("This entity has no actions");
     }
 
-    /** The whole state would make every log line too long. */
     @Override
+    @SuppressWarnings("unchecked") // The class is checked.
     protected String brief(Object value) {
-        return singleton.empty().getClass().isInstance(value) ? singleton.id() : value.toString();
+        return singleton.empty().getClass().isInstance(value)
+                ? singleton.summary().apply((S) value)
+                : value.toString();
     }
 }

@@ -18,11 +18,6 @@ public record ClusterImage(String name, String sum, boolean medium, long bytes, 
     private static final char SUM_FOLLOWS = '@';
     private static final Pattern REFERENCE = Pattern.compile(NAME + "@[0-9a-f]{64}\\.(iso|qcow2)");
 
-    /** A qcow2 image or, of a medium, the bytes as they are on a CD. */
-    public String format() {
-        return medium ? "raw" : "qcow2";
-    }
-
     /**
      * What a VM's specification has in place of a path. With the sum, so that the VM gets these
      * bytes and no others, whatever has that name later.

@@ -7,8 +7,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermissions;
 
-/** A small file that is written whole or not at all, and is on the disk when that was answered. */
+/** A small file that is replaced atomically, and is on the disk when the call returns. */
 public final class DurableFile {
     private DurableFile() {}
 
@@ -16,24 +18,34 @@ public final class DurableFile {
         write(path, text.getBytes(StandardCharsets.UTF_8));
     }
 
-    public static void write(Path path, byte[] content) throws IOException {
-        var folder = path.toAbsolutePath().resolveSibling("");
+    public static void write(Path path, byte[] content, FileAttribute<?>... attributes)
+            throws IOException {
+        var directory = path.toAbsolutePath().resolveSibling("");
         var staged = path.resolveSibling(path.getFileName() + ".new");
-        Files.createDirectories(folder);
-        Files.write(staged, content);
-        force(staged, StandardOpenOption.WRITE);
-        Files.move(
-                staged, path, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        Files.createDirectories(directory);
+        // A leftover would keep its own permissions.
+        Files.deleteIfExists(staged);
+        Files.write(Files.createFile(staged, attributes), content);
+        force(staged);
+        Files.move(staged, path, StandardCopyOption.ATOMIC_MOVE);
         // The new name, too, has to survive a power cut.
-        force(folder);
+        force(directory);
     }
 
-    /** Returns when a file, or the names in a folder, would outlast a power cut. */
+    /** Writes a file that only its owner can read, at any moment. */
+    public static void writeSecret(Path path, byte[] content) throws IOException {
+        write(
+                path,
+                content,
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+    }
+
+    /** Returns when a file, or the names in a directory, would survive a power cut. */
     public static void force(Path path) throws IOException {
         force(path, StandardOpenOption.READ);
     }
 
-    private static void force(Path path, StandardOpenOption mode) throws IOException {
+    public static void force(Path path, StandardOpenOption mode) throws IOException {
         try (var channel = FileChannel.open(path, mode)) {
             channel.force(true);
         }

@@ -1,10 +1,9 @@
 package dev.belay.backup;
 
+import dev.belay.os.Sha256;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntConsumer;
@@ -21,7 +20,7 @@ public record Checksum(long bytes, String sha256) {
      */
     public static Checksum of(Path file, LongConsumer progress) throws IOException {
         try (var in = Files.newInputStream(file)) {
-            var digest = MessageDigest.getInstance("SHA-256");
+            var digest = Sha256.digest();
             var buffer = new byte[BUFFER];
             long bytes = 0;
             for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
@@ -30,8 +29,6 @@ public record Checksum(long bytes, String sha256) {
                 progress.accept(n);
             }
             return new Checksum(bytes, HexFormat.of().formatHex(digest.digest()));
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("This Java runtime does not support SHA-256", e);
         }
     }
 

@@ -9,12 +9,10 @@ import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.decision.membership.MemberList.Member;
 import dev.belay.model.ServerName;
+import dev.belay.os.DurableFile;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -102,23 +100,7 @@ public record SavedMembers(
 
     /** Writes it whole or not at all; it is on the disk when this returns. */
     public void write(Path dataDir) throws IOException {
-        Files.createDirectories(dataDir);
-        var made = dataDir.resolve(FILE + ".new");
-        Files.writeString(
-                made,
-                text(),
-                StandardOpenOption.CREATE,
-                StandardOpenOption.TRUNCATE_EXISTING,
-                StandardOpenOption.WRITE,
-                StandardOpenOption.SYNC);
-        Files.move(
-                made,
-                dataDir.resolve(FILE),
-                StandardCopyOption.ATOMIC_MOVE,
-                StandardCopyOption.REPLACE_EXISTING);
-        try (var folder = FileChannel.open(dataDir, StandardOpenOption.READ)) {
-            folder.force(true);
-        }
+        DurableFile.write(dataDir.resolve(FILE), text());
     }
 
     private String text() {

@@ -1,13 +1,12 @@
 package dev.belay.http;
 
+import dev.belay.os.Sha256;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.JarURLConnection;
 import java.net.URISyntaxException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
@@ -77,15 +76,13 @@ final class ConsoleFiles extends AllDirectives {
         private static StoredFile read(String name, String resource) {
             try (var in = ConsoleFiles.class.getResourceAsStream(resource)) {
                 var bytes = Objects.requireNonNull(in, resource).readAllBytes();
-                var hash = MessageDigest.getInstance("SHA-256").digest(bytes);
+                var hash = Sha256.digest().digest(bytes);
                 return new StoredFile(
                         type(name),
                         ByteString.fromArray(bytes),
                         "\"" + HexFormat.of().formatHex(hash, 0, 16) + "\"");
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
-            } catch (NoSuchAlgorithmException e) {
-                throw new IllegalStateException("SHA-256 is not available in this JDK", e);
             }
         }
 

@@ -1,10 +1,8 @@
 package dev.belay.input;
 
 import dev.belay.model.VmName;
+import dev.belay.os.Sha256;
 import java.net.InetAddress;
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -68,13 +66,8 @@ public final class Addresses {
      * that a VM keeps its address over its deletion and return.
      */
     public static String mac(VmName vm, int index) {
-        try {
-            var hash =
-                    MessageDigest.getInstance("SHA-256")
-                            .digest((vm.value() + "/" + index).getBytes(StandardCharsets.UTF_8));
-            return "52:54:00:%02x:%02x:%02x".formatted(hash[0], hash[1], hash[2]);
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("SHA-256 is not available in this JDK", e);
-        }
+        var hash = Sha256.hex(vm.value() + "/" + index);
+        return "52:54:00:%s:%s:%s"
+                .formatted(hash.substring(0, 2), hash.substring(2, 4), hash.substring(4, 6));
     }
 }

@@ -1,6 +1,7 @@
 package dev.belay.installed;
 
 import dev.belay.cluster.ClusterVersion;
+import dev.belay.os.Directories;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -8,7 +9,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -185,11 +185,7 @@ public final class InstalledVersions {
         // First it gets a name by which nobody finds it half deleted.
         var going = folder.resolveSibling(".going-" + folder.getFileName());
         Files.move(folder, going, StandardCopyOption.ATOMIC_MOVE);
-        try (var files = Files.walk(going)) {
-            for (var file : files.sorted(Comparator.reverseOrder()).toList()) {
-                Files.delete(file);
-            }
-        }
+        Directories.delete(going);
     }
 
     /** What the first package ran from has links in its old places for as long as it is there. */

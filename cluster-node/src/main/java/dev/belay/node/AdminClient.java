@@ -5,6 +5,7 @@ import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
 import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.NodeDirectory.Node;
+import dev.belay.cluster.Singletons;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.VmInput;
@@ -42,6 +43,9 @@ record AdminClient(
         implements EntityRequests, ServerQueries {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(8);
     private static final Duration SHOW_TIMEOUT = Duration.ofSeconds(2);
+
+    /** A join registers a key and then a member, and its client waits 15 s for both. */
+    private static final Duration KEY_TIMEOUT = Duration.ofSeconds(3);
 
     private <A> CompletionStage<A> send(
             Function<ActorRef<A>, AdminActor.Command> command, Duration timeout) {
@@ -90,7 +94,7 @@ record AdminClient(
                 replyTo ->
                         new AdminActor.ToSingleton<>(
                                 singleton, new SingletonEntity.Request<>(input, by, replyTo)),
-                REQUEST_TIMEOUT);
+                singleton.equals(Singletons.ENCRYPTION) ? KEY_TIMEOUT : REQUEST_TIMEOUT);
     }
 
     @Override

@@ -4,11 +4,11 @@ import dev.belay.cluster.Build;
 import dev.belay.cluster.ClusterVersion;
 import dev.belay.config.CannotStart;
 import dev.belay.installed.NeededVersion;
+import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -66,18 +66,7 @@ final class DataFolder {
 
     private static void write(Path folder, String name, String text) {
         try {
-            var made = folder.resolve(name + ".new");
-            Files.writeString(
-                    made,
-                    text,
-                    StandardOpenOption.CREATE,
-                    StandardOpenOption.TRUNCATE_EXISTING,
-                    StandardOpenOption.WRITE,
-                    StandardOpenOption.SYNC);
-            Files.move(made, folder.resolve(name), StandardCopyOption.ATOMIC_MOVE);
-            try (var names = FileChannel.open(folder, StandardOpenOption.READ)) {
-                names.force(true);
-            }
+            DurableFile.write(folder.resolve(name), text);
         } catch (IOException e) {
             throw unusable(folder, e);
         }

@@ -26,6 +26,7 @@ import dev.belay.http.HttpApi;
 import dev.belay.http.HttpServer;
 import dev.belay.os.PeriodicTask;
 import dev.belay.tunnel.Tunnel;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
@@ -41,8 +42,8 @@ final class Features {
 
     private final NodeContext node;
     private final AccountCache accounts;
-    private final Endpoint configured;
-    private final List<Feature> all;
+    private final Consumer<PeriodicTask> run;
+    private final List<Feature> all = new ArrayList<>();
 
     /**
      * Parts of the node that only one feature needs.
@@ -60,37 +61,39 @@ final class Features {
             Runnable restart,
             Runnable leave) {}
 
-    Features(NodeContext node, Parts parts) {
+    private Features(NodeContext node, AccountCache accounts, Consumer<PeriodicTask> run) {
         this.node = node;
-        var cache =
+        this.accounts = accounts;
+        this.run = run;
+    }
+
+    /**
+     * @param run starts a task, and stops it with the node
+     */
+    static void start(NodeContext node, Parts parts, Consumer<PeriodicTask> run) {
+        var accounts =
                 new AccountCache(
                         node,
                         () ->
                                 NodeGuardian.shardAccounts(
                                         node.system(), node.settings().directory()),
                         parts.hasAccounts());
-        accounts = cache;
-        configured = RemoteEndpoint.named(node.settings());
-        all =
-                List.of(
-                        UpgradeFeature.of(node, parts.rememberVersion()),
-                        MembershipFeature.of(node, parts.restart(), parts.leave()),
-                        AccessFeature.of(node, accounts),
-                        EncryptionFeature.of(node, parts.tunnel()),
-                        ImageFeature.of(node),
-                        new Feature(VmFeature::resources),
-                        ServerFeature.of(node),
-                        StatusFeature.of(node, parts.feed(), parts.lease()),
-                        DrillFeature.of(node, parts.drills()),
-                        BackupFeature.of(node),
-                        AlertFeature.of(node, configured, () -> cache.accounts().areUsed()));
+        new Features(node, accounts, run).start(parts);
     }
 
-    /**
-     * @param run starts a task, and stops it with the node
-     */
-    void start(Consumer<PeriodicTask> run) {
-        all.forEach(feature -> feature.tasks().forEach(run));
+    private void start(Parts parts) {
+        add(UpgradeFeature.of(node, parts.rememberVersion()));
+        add(MembershipFeature.of(node, parts.restart(), parts.leave()));
+        add(AccessFeature.of(node, accounts));
+        add(EncryptionFeature.of(node, parts.tunnel()));
+        add(ImageFeature.of(node));
+        add(new Feature(VmFeature::resources));
+        add(ServerFeature.of(node));
+        add(StatusFeature.of(node, parts.feed(), parts.lease()));
+        add(DrillFeature.of(node, parts.drills()));
+        add(BackupFeature.of(node));
+        var configured = RemoteEndpoint.named(node.settings());
+        add(AlertFeature.of(node, configured, () -> accounts.accounts().areUsed()));
         var endpoint =
                 node.settings()
                         .roster()
@@ -102,6 +105,14 @@ final class Features {
                 .ifPresent(outside ->
                         run.accept(
                                 RemoteEndpoint.keep(node.system(), outside, this::api, accounts)));
+    }
+
+    /**
+     * Starts the tasks at once, because forming a cluster waits for those of the first features.
+     */
+    private void add(Feature feature) {
+        all.add(feature);
+        feature.tasks().forEach(run);
     }
 
     private Route api(Endpoint endpoint) {

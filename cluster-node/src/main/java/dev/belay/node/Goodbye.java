@@ -7,6 +7,7 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.words.Departure;
 import dev.belay.entity.Reply;
 import dev.belay.model.ServerName;
+import dev.belay.os.Waiting;
 import dev.belay.replica.Replicas;
 import dev.belay.server.ServerEntity;
 import dev.belay.server.ServerNode;
@@ -21,7 +22,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.BooleanSupplier;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.CoordinatedShutdown;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -54,9 +54,9 @@ final class Goodbye {
     /** Overall limit. systemd kills the process after 4 minutes. */
     private static final Duration IN_ALL = Duration.ofSeconds(220);
 
-    private static final Duration LOOK = Duration.ofMillis(100);
+    private static final long POLL_MILLIS = 100;
     private static final Duration ANSWER = Duration.ofSeconds(3);
-    private static final Duration AGAIN = Duration.ofSeconds(1);
+    private static final long RETRY_MILLIS = 1000;
 
     private final ActorSystem<?> system;
     private final ServerName self;
@@ -145,7 +145,7 @@ final class Goodbye {
         while (Files.exists(begun) && !SystemState.isStopping()) {
             if (ask(new ServerInput.EndMaintenance())) {
                 forget();
-            } else if (!sleep(AGAIN)) {
+            } else if (!Waiting.millis(RETRY_MILLIS)) {
                 return;
             }
         }
@@ -161,7 +161,9 @@ final class Goodbye {
             LOG.error("evacuation failed; failover will wait for this server's lease to expire", e);
         }
         wiring.tellServer(self, new ServerNode.Leave());
-        boolean heard = until(TO_SHUT_DOWN, () -> server() instanceof ServerState.Fenced);
+        boolean heard =
+                Waiting.until(
+                        TO_SHUT_DOWN, POLL_MILLIS, () -> server() instanceof ServerState.Fenced);
         LOG.info(heard ? "no VMs are left on this server" : "timed out waiting for VMs to stop");
         if (heard) {
             keepCopies();
@@ -197,8 +199,9 @@ final class Goodbye {
             if (!ask(new ServerInput.BeginMaintenance(restart))) {
                 return;
             }
-            until(
+            Waiting.until(
                     restart ? TO_RESTART : TO_MOVE,
+                    POLL_MILLIS,
                     () -> {
                         boolean mayHelp =
                                 model.view().isAnotherNew(self) && System.nanoTime() - heard < 0;
@@ -267,26 +270,6 @@ final class Goodbye {
             Files.deleteIfExists(begun);
         } catch (IOException e) {
             LOG.warn("cannot delete {}", begun, e);
-        }
-    }
-
-    private static boolean until(Duration limit, BooleanSupplier condition) {
-        long end = System.nanoTime() + limit.toNanos();
-        while (!condition.getAsBoolean()) {
-            if (System.nanoTime() - end > 0 || !sleep(LOOK)) {
-                return false;
-            }
-        }
-        return true;
-    }
-
-    private static boolean sleep(Duration time) {
-        try {
-            Thread.sleep(time);
-            return true;
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            return false;
         }
     }
 }

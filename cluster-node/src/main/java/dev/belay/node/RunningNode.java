@@ -34,6 +34,7 @@ import dev.belay.node.NodeGuardian.ServerParts;
 import dev.belay.os.BootClock;
 import dev.belay.os.PauseWatch;
 import dev.belay.os.PeriodicTask;
+import dev.belay.os.Waiting;
 import dev.belay.persistence.kryo.VersionSetup;
 import dev.belay.persistence.raft.JournalExtension;
 import dev.belay.persistence.raft.JournalSettings;
@@ -79,9 +80,7 @@ public final class RunningNode {
     private static final Duration WHOLE_LEASE = Duration.ofSeconds(2);
 
     /** How long a node that was removed waits until the others know that nothing runs there. */
-    private static final int MOMENTS = 50;
-
-    private static final Duration MOMENT = Duration.ofMillis(100);
+    private static final Duration TO_LEAVE = Duration.ofSeconds(5);
 
     /** How often the journal is asked for its beginning while a cluster forms. */
     private static final Duration FORMING = Duration.ofMillis(500);
@@ -441,18 +440,18 @@ public final class RunningNode {
                     lifeline.endpointIs(open);
                     endpoints.ownIs(open);
                 };
-        new Features(
-                        node,
-                        new Features.Parts(
-                                feed,
-                                lease,
-                                tunnel,
-                                wiring.drills(),
-                                hasAccounts,
-                                version -> remember(settings, version),
-                                startAnew,
-                                () -> leave(settings, model, wiring, tunnel)))
-                .start(run);
+        Features.start(
+                node,
+                new Features.Parts(
+                        feed,
+                        lease,
+                        tunnel,
+                        wiring.drills(),
+                        hasAccounts,
+                        version -> remember(settings, version),
+                        startAnew,
+                        () -> leave(settings, model, wiring, tunnel)),
+                run);
         agentWatch.start();
         return new RunningNode(system, wiring);
     }
@@ -465,15 +464,7 @@ public final class RunningNode {
         LastWords.first(tunnel::end);
         var self = settings.self().name();
         wiring.tellServer(self, new ServerNode.Leave());
-        try {
-            for (int i = 0;
-                    i < MOMENTS && model.server(self).flatMap(ServerState::live).isPresent();
-                    i++) {
-                Thread.sleep(MOMENT);
-            }
-        } catch (InterruptedException _) {
-            Thread.currentThread().interrupt();
-        }
+        Waiting.until(TO_LEAVE, () -> model.server(self).flatMap(ServerState::live).isEmpty());
         LastWords.halt(VOTER_FORGOT);
     }
 

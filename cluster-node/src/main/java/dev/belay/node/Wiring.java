@@ -51,7 +51,7 @@ import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
  * Who talks to whom: entities to entities by sharding, entities to servers by their well-known
  * path.
  */
-public final class Wiring implements VmSurroundings, ServerSurroundings {
+final class Wiring implements VmSurroundings, ServerSurroundings {
     private static final Duration AGREE_TIMEOUT = Duration.ofSeconds(3);
 
     private final ActorSystem<?> system;

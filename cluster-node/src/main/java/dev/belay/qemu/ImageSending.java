@@ -1,6 +1,6 @@
 package dev.belay.qemu;
 
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import dev.belay.replica.GuestLine;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -1,9 +1,10 @@
 package dev.belay.qemu;
 
 import dev.belay.os.DurableFile;
+import dev.belay.os.Sha256;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.host.QemuBuild;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.host.Waiting;
 import dev.belay.qemu.replica.GuestCpu;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -14,11 +15,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.HexFormat;
 import java.util.Optional;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
@@ -284,13 +282,6 @@ final class LockstepProof {
     }
 
     private static String hash(String text) {
-        try {
-            var digest =
-                    MessageDigest.getInstance("SHA-256")
-                            .digest(text.getBytes(StandardCharsets.UTF_8));
-            return HexFormat.of().formatHex(digest).substring(0, 12);
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("SHA-256 is unavailable", e);
-        }
+        return Sha256.hex(text).substring(0, 12);
     }
 }

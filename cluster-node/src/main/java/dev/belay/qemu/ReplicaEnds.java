@@ -2,8 +2,8 @@ package dev.belay.qemu;
 
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.DiskFiles;
-import dev.belay.qemu.host.Waiting;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.replica.Manifest.Phase;
 import dev.belay.qemu.replica.Remains;

@@ -13,9 +13,10 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.BootClock;
+import dev.belay.os.Directories;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.host.Waiting;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.network.Taps;
 import dev.belay.replica.HypervisorException;
@@ -25,7 +26,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -185,13 +185,7 @@ final class TrialPair implements LockstepProof.Trial {
         Waiting.reply(first.replicas().clean());
         Waiting.reply(second.replicas().clean());
         for (var folder : folders) {
-            if (Files.exists(folder)) {
-                try (var files = Files.walk(folder)) {
-                    for (var file : files.sorted(Comparator.reverseOrder()).toList()) {
-                        Files.deleteIfExists(file);
-                    }
-                }
-            }
+            Directories.delete(folder);
         }
     }
 

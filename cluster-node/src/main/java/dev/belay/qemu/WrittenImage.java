@@ -2,14 +2,13 @@ package dev.belay.qemu;
 
 import dev.belay.backup.Checksum;
 import dev.belay.os.DurableFile;
+import dev.belay.os.Sha256;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.function.IntConsumer;
 
@@ -34,7 +33,7 @@ record WrittenImage(long bytes, String sum) {
      */
     static WrittenImage copy(InputStream from, Path to, long expected, IntConsumer percent)
             throws IOException {
-        var sum = sha256();
+        var sum = Sha256.digest();
         long bytes = 0;
         long forced = 0;
         int told = -1;
@@ -67,13 +66,5 @@ record WrittenImage(long bytes, String sum) {
         DurableFile.force(file);
         var sum = Checksum.of(file, _ -> {});
         return new WrittenImage(sum.bytes(), sum.sha256());
-    }
-
-    private static MessageDigest sha256() {
-        try {
-            return MessageDigest.getInstance("SHA-256");
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("SHA-256 is unavailable", e);
-        }
     }
 }

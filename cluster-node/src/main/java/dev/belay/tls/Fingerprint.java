@@ -1,8 +1,7 @@
 package dev.belay.tls;
 
+import dev.belay.os.Sha256;
 import java.math.BigInteger;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateEncodingException;
 import java.util.Arrays;
@@ -21,10 +20,10 @@ public record Fingerprint(String letters) {
 
     public static Fingerprint of(Certificate certificate) {
         try {
-            var hash = MessageDigest.getInstance("SHA-256").digest(certificate.getEncoded());
+            var hash = Sha256.digest().digest(certificate.getEncoded());
             return new Fingerprint(
                     new BigInteger(1, Arrays.copyOf(hash, BYTES)).toString(Character.MAX_RADIX));
-        } catch (NoSuchAlgorithmException | CertificateEncodingException e) {
+        } catch (CertificateEncodingException e) {
             throw new IllegalStateException(
                     "Cannot compute the certificate's SHA-256 fingerprint", e);
         }

@@ -2,12 +2,13 @@ package dev.belay.tls;
 
 import dev.belay.decision.status.Expiry;
 import dev.belay.input.Addresses;
+import dev.belay.os.DurableFile;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
@@ -88,7 +89,9 @@ public final class SelfSignedCertificate {
                 return new SelfSignedCertificate(kept.get());
             }
             var made = make(name, address, now);
-            write(made, file);
+            var bytes = new ByteArrayOutputStream();
+            made.store(bytes, new char[0]);
+            DurableFile.writeSecret(file, bytes.toByteArray());
             Files.writeString(folder.resolve(FOR_OTHERS), pem(made));
             return new SelfSignedCertificate(made);
         } catch (GeneralSecurityException e) {
@@ -110,19 +113,6 @@ public final class SelfSignedCertificate {
         } catch (IOException _) {
             return Optional.empty();
         }
-    }
-
-    private static void write(KeyStore store, Path file)
-            throws IOException, GeneralSecurityException {
-        var draft = file.resolveSibling(FILE + ".new");
-        Files.deleteIfExists(draft);
-        Files.createFile(
-                draft,
-                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-        try (var out = Files.newOutputStream(draft)) {
-            store.store(out, new char[0]);
-        }
-        Files.move(draft, file, StandardCopyOption.ATOMIC_MOVE);
     }
 
     private static String pem(KeyStore store) throws GeneralSecurityException {
@@ -191,8 +181,7 @@ public final class SelfSignedCertificate {
         return (X509Certificate)
                 CertificateFactory.getInstance("X.509")
                         .generateCertificate(
-                                new java.io.ByteArrayInputStream(
-                                        new DERSequence(parts).getEncoded("DER")));
+                                new ByteArrayInputStream(new DERSequence(parts).getEncoded("DER")));
     }
 
     private static X500Name named(String text) {

@@ -1,12 +1,11 @@
 package dev.belay.tunnel;
 
+import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.math.BigInteger;
-import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
@@ -67,17 +66,7 @@ public final class TunnelKey {
         var folder = file.toAbsolutePath().getParent();
         Files.createDirectories(folder);
         Files.setPosixFilePermissions(folder, PosixFilePermissions.fromString("rwx------"));
-        var made = file.resolveSibling(file.getFileName() + ".new");
-        Files.deleteIfExists(made);
-        Files.createFile(
-                made,
-                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-        Files.writeString(
-                made, inSecret() + "\n", StandardOpenOption.SYNC, StandardOpenOption.WRITE);
-        Files.move(made, file, StandardCopyOption.ATOMIC_MOVE);
-        try (var names = FileChannel.open(folder, StandardOpenOption.READ)) {
-            names.force(true);
-        }
+        DurableFile.writeSecret(file, (inSecret() + "\n").getBytes(StandardCharsets.UTF_8));
     }
 
     /** The secret half, for WireGuard alone. */

@@ -11,7 +11,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.Level;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.ReplicaFiles;
 import dev.belay.qemu.replica.ReplicaFiles.Role;

@@ -12,16 +12,19 @@ import picocli.CommandLine.Parameters;
 final class FaultCommands {
     private FaultCommands() {}
 
+    /** A command that acts on one node of a lab. */
+    abstract static class OnNode implements Callable<Integer> {
+        @Mixin CommonOptions common = new CommonOptions();
+        @Mixin CommonOptions.Node node = new CommonOptions.Node();
+    }
+
     @Command(
             name = "kill",
-            mixinStandardHelpOptions = true,
             description = {
                 "Cut a node's power: silently drop its links, then kill all its processes.",
                 "Its disks are kept. Use `belay lab start` to power it on again."
             })
-    static final class Kill implements Callable<Integer> {
-        @Mixin private CommonOptions common = new CommonOptions();
-        @Mixin private CommonOptions.Node node = new CommonOptions.Node();
+    static final class Kill extends OnNode {
 
         @Option(
                 names = "--process",
@@ -43,14 +46,11 @@ final class FaultCommands {
 
     @Command(
             name = "shutdown",
-            mixinStandardHelpOptions = true,
             description = {
                 "Shut down a node gracefully, after migrating or shutting down its VMs.",
                 "Waits until the node is off. Use `belay lab start` to power it on again."
             })
-    static final class ShutDown implements Callable<Integer> {
-        @Mixin private CommonOptions common = new CommonOptions();
-        @Mixin private CommonOptions.Node node = new CommonOptions.Node();
+    static final class ShutDown extends OnNode {
 
         @Override
         public Integer call() {
@@ -61,14 +61,11 @@ final class FaultCommands {
 
     @Command(
             name = "crash",
-            mixinStandardHelpOptions = true,
             description = {
                 "Kill a node's JVM. A supervisor restarts it immediately, as systemd would.",
                 "If the node's lease expires first, its VMs pause until it is back."
             })
-    static final class Crash implements Callable<Integer> {
-        @Mixin private CommonOptions common = new CommonOptions();
-        @Mixin private CommonOptions.Node node = new CommonOptions.Node();
+    static final class Crash extends OnNode {
 
         @Option(
                 names = "--no-restart",
@@ -83,13 +80,8 @@ final class FaultCommands {
         }
     }
 
-    @Command(
-            name = "pause",
-            mixinStandardHelpOptions = true,
-            description = "Pause all processes on a node (SIGSTOP).")
-    static final class Pause implements Callable<Integer> {
-        @Mixin private CommonOptions common = new CommonOptions();
-        @Mixin private CommonOptions.Node node = new CommonOptions.Node();
+    @Command(name = "pause", description = "Pause all processes on a node (SIGSTOP).")
+    static final class Pause extends OnNode {
 
         @Override
         public Integer call() {
@@ -98,13 +90,8 @@ final class FaultCommands {
         }
     }
 
-    @Command(
-            name = "resume",
-            mixinStandardHelpOptions = true,
-            description = "Resume a paused node (SIGCONT).")
-    static final class Resume implements Callable<Integer> {
-        @Mixin private CommonOptions common = new CommonOptions();
-        @Mixin private CommonOptions.Node node = new CommonOptions.Node();
+    @Command(name = "resume", description = "Resume a paused node (SIGCONT).")
+    static final class Resume extends OnNode {
 
         @Override
         public Integer call() {
@@ -115,14 +102,11 @@ final class FaultCommands {
 
     @Command(
             name = "cut",
-            mixinStandardHelpOptions = true,
             description = {
                 "Silently drop a node's cluster traffic.",
                 "The node's API and VMs remain reachable on the client network."
             })
-    static final class Cut implements Callable<Integer> {
-        @Mixin private CommonOptions common = new CommonOptions();
-        @Mixin private CommonOptions.Node node = new CommonOptions.Node();
+    static final class Cut extends OnNode {
 
         @Option(
                 names = "--direction",
@@ -176,13 +160,8 @@ final class FaultCommands {
         }
     }
 
-    @Command(
-            name = "heal",
-            mixinStandardHelpOptions = true,
-            description = "Restore a node's cluster link, undoing all cuts.")
-    static final class Heal implements Callable<Integer> {
-        @Mixin private CommonOptions common = new CommonOptions();
-        @Mixin private CommonOptions.Node node = new CommonOptions.Node();
+    @Command(name = "heal", description = "Restore a node's cluster link, undoing all cuts.")
+    static final class Heal extends OnNode {
 
         @Override
         public Integer call() {
@@ -194,14 +173,11 @@ final class FaultCommands {
 
     @Command(
             name = "flap",
-            mixinStandardHelpOptions = true,
             description = {
                 "Repeatedly cut and restore a node's cluster link.",
                 "Waits until the time is up and leaves the link working."
             })
-    static final class Flap implements Callable<Integer> {
-        @Mixin private CommonOptions common = new CommonOptions();
-        @Mixin private CommonOptions.Node node = new CommonOptions.Node();
+    static final class Flap extends OnNode {
 
         @Option(
                 names = "--every",
@@ -231,14 +207,11 @@ final class FaultCommands {
 
     @Command(
             name = "clock",
-            mixinStandardHelpOptions = true,
             description = {
                 "Shift a node's wall clock. Monotonic clocks are unaffected.",
                 "The lab must have been started with --fake-clock."
             })
-    static final class Clock implements Callable<Integer> {
-        @Mixin private CommonOptions common = new CommonOptions();
-        @Mixin private CommonOptions.Node node = new CommonOptions.Node();
+    static final class Clock extends OnNode {
 
         @Parameters(
                 index = "1",

@@ -16,7 +16,7 @@ import java.util.function.Function;
  * data folder, real QEMUs, and guests that this machine reaches.
  *
  * <pre>{@code
- * try (var lab = Lab.up("try", 2, 1)) {
+ * try (var lab = Lab.up(LabOptions.of("try", 2, 1).boundToThisProcess())) {
  *     var guest = lab.vm(TestVm.of("web"));
  *     lab.kill(lab.serversRunning("web").getFirst());
  *     lab.awaitGuest(guest.address(), Duration.ofSeconds(30));
@@ -60,11 +60,6 @@ public final class Lab implements AutoCloseable {
     }
 
     // --- life of a lab ---
-
-    /** Brings up a lab of real nodes that belongs to this process, and waits till all are ready. */
-    public static Lab up(String name, int servers, int witnesses) {
-        return up(LabOptions.of(name, servers, witnesses).boundToThisProcess());
-    }
 
     /**
      * Brings a lab up and waits till every node is ready. What a killed lab left behind is removed

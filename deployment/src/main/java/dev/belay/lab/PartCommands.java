@@ -2,9 +2,7 @@ package dev.belay.lab;
 
 import dev.belay.lab.PartFault.Part;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -14,14 +12,11 @@ final class PartCommands {
 
     @Command(
             name = "fail",
-            mixinStandardHelpOptions = true,
             description = {
                 "Inject a disk or uplink failure on a node.",
                 "The fault persists until `belay lab repair`, even across power cuts."
             })
-    static final class Fail implements Callable<Integer> {
-        @Mixin private CommonOptions common = new CommonOptions();
-        @Mixin private CommonOptions.Node node = new CommonOptions.Node();
+    static final class Fail extends FaultCommands.OnNode {
 
         @Parameters(
                 index = "1",
@@ -54,12 +49,9 @@ final class PartCommands {
 
     @Command(
             name = "repair",
-            mixinStandardHelpOptions = true,
             description =
                     "Repair a node's disk or uplink. By default, repair both and undo all cuts.")
-    static final class Repair implements Callable<Integer> {
-        @Mixin private CommonOptions common = new CommonOptions();
-        @Mixin private CommonOptions.Node node = new CommonOptions.Node();
+    static final class Repair extends FaultCommands.OnNode {
 
         @Parameters(
                 index = "1",

@@ -1,10 +1,9 @@
 package dev.belay.cli.access;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Environment;
@@ -12,7 +11,6 @@ import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
 import dev.belay.cli.common.Target;
 import java.net.URI;
-import java.net.URLEncoder;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -58,8 +56,7 @@ public final class AccountCommands {
             description = {
                 "Manage user accounts and their roles.",
                 "Once an account exists, everyone except root on the server must log in."
-            },
-            mixinStandardHelpOptions = true)
+            })
     public static final class UserCommand extends ApiCommand {
 
         public UserCommand(Environment environment) {
@@ -70,8 +67,7 @@ public final class AccountCommands {
                 description = {
                     "Invite a user, and print the command they run to set a password.",
                     "The invitation code is single-use and valid for 24 hours. Until it is used, you can run this command again for a new code."
-                },
-                mixinStandardHelpOptions = true)
+                })
         int add(
                 @Parameters(paramLabel = "<name>", description = "User name") String name,
                 @Mixin Rights rights) {
@@ -98,9 +94,7 @@ public final class AccountCommands {
             return "https".equals(api.getScheme()) ? api.getRawAuthority() : api.toString();
         }
 
-        @Command(
-                description = "List users and their login sessions.",
-                mixinStandardHelpOptions = true)
+        @Command(description = "List users and their login sessions.")
         int list() {
             return target.run(session -> {
                 var answer = session.client().get("/users");
@@ -132,9 +126,7 @@ public final class AccountCommands {
             }
         }
 
-        @Command(
-                description = "Remove a user and end their sessions immediately.",
-                mixinStandardHelpOptions = true)
+        @Command(description = "Remove a user and end their sessions immediately.")
         int remove(@Parameters(paramLabel = "<name>", description = "User name") String name) {
             return AccountCommands.remove(target, "/users/", name);
         }
@@ -142,8 +134,7 @@ public final class AccountCommands {
 
     @Command(
             name = "token",
-            description = "Manage API tokens, each with a role and an expiration time.",
-            mixinStandardHelpOptions = true)
+            description = "Manage API tokens, each with a role and an expiration time.")
     public static final class TokenCommand extends ApiCommand {
 
         @Spec
@@ -158,8 +149,7 @@ public final class AccountCommands {
                 description = {
                     "Create an API token. The token is shown only once.",
                     "Send it as 'Authorization: Bearer <token>', or pass it to belay with --token-file."
-                },
-                mixinStandardHelpOptions = true)
+                })
         int create(
                 @Parameters(
                                 paramLabel = "<name>",
@@ -180,9 +170,7 @@ public final class AccountCommands {
             });
         }
 
-        @Command(
-                description = "List API tokens, without their secrets.",
-                mixinStandardHelpOptions = true)
+        @Command(description = "List API tokens, without their secrets.")
         int list() {
             return target.run(session -> {
                 var answer = session.client().get("/tokens");
@@ -190,7 +178,7 @@ public final class AccountCommands {
             });
         }
 
-        @Command(description = "Revoke an API token immediately.", mixinStandardHelpOptions = true)
+        @Command(description = "Revoke an API token immediately.")
         int remove(@Parameters(paramLabel = "<name>", description = "Token name") String name) {
             return AccountCommands.remove(target, "/tokens/", name);
         }
@@ -198,7 +186,7 @@ public final class AccountCommands {
 
     private static int remove(Target target, String path, String name) {
         return target.run(session -> {
-            var answer = session.client().change("DELETE", path + URLEncoder.encode(name, UTF_8));
+            var answer = session.client().change("DELETE", path + ApiPaths.encoded(name));
             session.printLine(answer, () -> name + " was removed.");
         });
     }

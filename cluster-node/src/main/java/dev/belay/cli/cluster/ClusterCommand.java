@@ -1,15 +1,13 @@
 package dev.belay.cli.cluster;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient.Answer;
+import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
-import java.net.URLEncoder;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -20,10 +18,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code belay cluster …}. */
-@Command(
-        name = "cluster",
-        description = "Manage cluster traffic encryption and node keys.",
-        mixinStandardHelpOptions = true)
+@Command(name = "cluster", description = "Manage cluster traffic encryption and node keys.")
 public final class ClusterCommand extends ApiCommand {
     private static final String ENCRYPTION = "/cluster/encryption";
     private static final Duration PAUSE = Duration.ofMillis(250);
@@ -37,8 +32,7 @@ public final class ClusterCommand extends ApiCommand {
             description = {
                 "Encrypt all cluster traffic. Nodes switch over one by one while VMs keep running.",
                 "Afterward, only the API and the 'belay join' port are reachable from outside the cluster."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int encrypt(
             @Option(names = "--off", description = "Turn encryption off") boolean off,
             @Option(
@@ -54,7 +48,7 @@ public final class ClusterCommand extends ApiCommand {
                         "Add --off, then turn encryption on again once the node is back.");
             }
             var start = System.nanoTime();
-            var query = lostKey.map(node -> "?lostKey=" + URLEncoder.encode(node, UTF_8));
+            var query = lostKey.map(node -> "?lostKey=" + ApiPaths.encoded(node));
             session.client().change(off ? "DELETE" : "POST", ENCRYPTION + query.orElse(""));
             var answer = await(session, start, off ? ClusterCommand::isOff : ClusterCommand::isOn);
             session.printLine(answer, () -> outcome(answer.body(), off, elapsed(start)));
@@ -66,14 +60,12 @@ public final class ClusterCommand extends ApiCommand {
             description = {
                 "Rotate a node's key, for example after a leak. VMs keep running.",
                 "All nodes must be up."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int newKey(@Parameters(paramLabel = "<node>", description = "Node name") String node) {
         return target.run(session -> {
             var start = System.nanoTime();
             var before = key(session.client().get(ENCRYPTION), node);
-            session.client()
-                    .change("POST", "/servers/" + URLEncoder.encode(node, UTF_8) + "/new-key");
+            session.client().change("POST", "/servers/" + ApiPaths.encoded(node) + "/new-key");
             session.report(
                     "Distributing the new key to the other nodes. This takes a few seconds …");
             while (true) {
@@ -204,8 +196,7 @@ public final class ClusterCommand extends ApiCommand {
 
     @Command(
             description =
-                    "Show each node's public key. Compare the output on two nodes to detect tampering in transit.",
-            mixinStandardHelpOptions = true)
+                    "Show each node's public key. Compare the output on two nodes to detect tampering in transit.")
     int keys() {
         return target.run(session -> {
             var answer = session.client().get(ENCRYPTION);

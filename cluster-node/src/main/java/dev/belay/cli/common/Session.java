@@ -2,7 +2,7 @@ package dev.belay.cli.common;
 
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
-import dev.belay.cli.client.Progress;
+import dev.belay.input.Progress;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Duration;

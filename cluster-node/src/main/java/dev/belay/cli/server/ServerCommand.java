@@ -19,17 +19,14 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code belay server …}. */
-@Command(
-        name = "server",
-        description = "Manage the cluster's servers and witnesses.",
-        mixinStandardHelpOptions = true)
+@Command(name = "server", description = "Manage the cluster's servers and witnesses.")
 public final class ServerCommand extends ApiCommand {
 
     public ServerCommand(Environment environment) {
         super(environment);
     }
 
-    @Command(description = "List all nodes.", mixinStandardHelpOptions = true)
+    @Command(description = "List all nodes.")
     int list() {
         return target.run(session -> {
             var answer = session.client().get("/servers");
@@ -145,8 +142,7 @@ public final class ServerCommand extends ApiCommand {
             description = {
                 "Add a node: print the join command to run on the new machine.",
                 "The join token is single-use and valid for one hour."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int add() {
         return target.run(session -> {
             var answer = session.client().change("POST", "/servers");
@@ -161,8 +157,7 @@ public final class ServerCommand extends ApiCommand {
             description = {
                 "Permanently remove a node from the cluster. Its name cannot be reused.",
                 "Evacuate a server first (belay server maintenance). A failed server must be fenced."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int remove(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
             var answer = session.client().change("DELETE", ApiPaths.server(name));
@@ -172,7 +167,7 @@ public final class ServerCommand extends ApiCommand {
         });
     }
 
-    @Command(description = "Show a node's details.", mixinStandardHelpOptions = true)
+    @Command(description = "Show a node's details.")
     int show(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
             var answer = session.client().get(ApiPaths.server(name));
@@ -194,9 +189,7 @@ public final class ServerCommand extends ApiCommand {
                 : node.<ObjectNode>deepCopy().<ObjectNode>set("components", parts);
     }
 
-    @Command(
-            description = "Release a server from quarantine so that it can receive VMs again.",
-            mixinStandardHelpOptions = true)
+    @Command(description = "Release a server from quarantine so that it can receive VMs again.")
     int release(@Parameters(paramLabel = "<name>", description = "Server name") String name) {
         return target.run(session ->
                 tell(session, session.client().change("POST", ApiPaths.server(name) + "/release")));
@@ -207,8 +200,7 @@ public final class ServerCommand extends ApiCommand {
                 "Put a server in maintenance mode and evacuate it. It receives no VMs until you activate it.",
                 "VMs are live-migrated, unless they have a local disk or no other server can host them.",
                 "VMs that cannot be migrated stay on the server and are listed."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int maintenance(
             @Parameters(paramLabel = "<name>", description = "Server name") String name,
             @Option(
@@ -236,8 +228,7 @@ public final class ServerCommand extends ApiCommand {
     }
 
     @Command(
-            description = "Take a server out of maintenance mode so that it can receive VMs again.",
-            mixinStandardHelpOptions = true)
+            description = "Take a server out of maintenance mode so that it can receive VMs again.")
     int activate(@Parameters(paramLabel = "<name>", description = "Server name") String name) {
         return target.run(session ->
                 tell(
@@ -252,8 +243,7 @@ public final class ServerCommand extends ApiCommand {
                 "Check the machine itself first. If it is still running, its VMs will be stopped there.",
                 "WARNING: If the server is already fenced, Belay relies on your confirmation alone.",
                 "If you are wrong, a lockstep VM may run twice (split brain)."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int confirmOff(
             @Parameters(paramLabel = "<name>", description = "Server name") String name,
             @Option(
@@ -272,8 +262,7 @@ public final class ServerCommand extends ApiCommand {
             description = {
                 "Allow a node that lost its data directory to rejoin with an empty one.",
                 "The node does not count toward quorum until it has caught up, so all other nodes must be up."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int readmit(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
             tell(session, session.client().change("POST", ApiPaths.server(name) + "/readmit"));

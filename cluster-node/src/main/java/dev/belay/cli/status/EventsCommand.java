@@ -4,13 +4,12 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
 import java.io.IOException;
-import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -21,10 +20,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code belay events}: the journal, from any place on. */
-@Command(
-        name = "events",
-        description = "Show or follow cluster events.",
-        mixinStandardHelpOptions = true)
+@Command(name = "events", description = "Show or follow cluster events.")
 public final class EventsCommand extends ApiCommand implements Callable<Integer> {
     private static final String ASKED = "Asked";
     private static final int PAGE = 500;
@@ -85,8 +81,8 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
     }
 
     private String onlyOf() {
-        return (name == null ? "" : "&name=" + URLEncoder.encode(name, StandardCharsets.UTF_8))
-                + by.map(who -> "&by=" + URLEncoder.encode(who, StandardCharsets.UTF_8)).orElse("");
+        return (name == null ? "" : "&name=" + ApiPaths.encoded(name))
+                + by.map(who -> "&by=" + ApiPaths.encoded(who)).orElse("");
     }
 
     /** Goes on where it was after a lost connection, at any node; ends when no node answers. */

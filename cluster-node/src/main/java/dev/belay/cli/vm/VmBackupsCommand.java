@@ -10,10 +10,7 @@ import java.time.temporal.ChronoUnit;
 import picocli.CommandLine.Command;
 
 /** {@code belay vm backups}. */
-@Command(
-        name = "backups",
-        description = "List backup schedules and their latest results.",
-        mixinStandardHelpOptions = true)
+@Command(name = "backups", description = "List backup schedules and their latest results.")
 final class VmBackupsCommand extends VmSubcommand {
 
     @Override

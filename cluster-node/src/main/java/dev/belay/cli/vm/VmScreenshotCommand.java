@@ -9,10 +9,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
 /** {@code belay vm screenshot}. */
-@Command(
-        name = "screenshot",
-        description = "Save a screenshot of a VM.",
-        mixinStandardHelpOptions = true)
+@Command(name = "screenshot", description = "Save a screenshot of a VM.")
 final class VmScreenshotCommand extends VmSubcommand {
 
     @Parameters(index = "0", paramLabel = "<name>", description = "VM name")

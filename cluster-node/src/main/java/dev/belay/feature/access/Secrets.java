@@ -1,13 +1,10 @@
 package dev.belay.feature.access;
 
 import dev.belay.decision.access.Secret;
+import dev.belay.os.Sha256;
 import dev.belay.tls.Fingerprint;
 import java.math.BigInteger;
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.security.SecureRandom;
-import java.util.HexFormat;
 import java.util.Locale;
 
 /** Makes words that nobody guesses, of letters and digits, as people copy them into commands. */
@@ -54,13 +51,6 @@ public final class Secrets {
 
     /** The cluster log keeps only this hash, so reading the log reveals no token. */
     public static String hash(String token) {
-        try {
-            return HexFormat.of()
-                    .formatHex(
-                            MessageDigest.getInstance("SHA-256")
-                                    .digest(token.getBytes(StandardCharsets.UTF_8)));
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("SHA-256 is not available in this JDK", e);
-        }
+        return Sha256.hex(token);
     }
 }

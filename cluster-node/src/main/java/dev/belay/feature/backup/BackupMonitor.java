@@ -1,10 +1,9 @@
 package dev.belay.feature.backup;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.backup.BackupPlan.BackupTry;
 import dev.belay.entity.Reply;
-import dev.belay.http.Json;
+import dev.belay.input.Progress;
 import dev.belay.server.GuestStreams;
 import java.time.Clock;
 import java.time.Duration;
@@ -17,7 +16,6 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
-import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.stream.javadsl.Framing;
 import org.apache.pekko.stream.javadsl.Sink;
@@ -94,7 +92,7 @@ final class BackupMonitor {
                 var end =
                         line.isEmpty()
                                 ? failed("Lost the connection to the server running the backup")
-                                : heard(Json.MAPPER.readTree(line.get().utf8String()));
+                                : heard(Progress.parse(line.get().utf8String()));
                 if (end.isPresent()) {
                     return end;
                 }
@@ -109,32 +107,22 @@ final class BackupMonitor {
         return Optional.empty();
     }
 
-    /** Empty: the backup goes on. */
-    private Optional<BackupTry> heard(JsonNode line) {
-        if (line.has("error")) {
-            return failed(line.path("error").asText());
+    /** Returns empty while the backup continues. */
+    private Optional<BackupTry> heard(Progress line) {
+        if (line.error().isPresent()) {
+            return failed(line.error().get());
         }
-        if (line.has("warning")) {
-            remarks.add(line.path("warning").asText());
+        line.warning().ifPresent(remarks::add);
+        if (!line.removed().isEmpty()) {
+            remarks.add("removed " + String.join(", ", line.removed()));
         }
-        if (!line.path("removed").isEmpty()) {
-            remarks.add(
-                    line.path("removed")
-                            .valueStream()
-                            .map(JsonNode::asText)
-                            .collect(Collectors.joining(", ", "removed ", "")));
-        }
-        if (line.path("percent").asInt(-1) > percent) {
-            percent = line.path("percent").asInt();
+        if (line.percent() > percent) {
+            percent = line.percent();
             advanced = clock.instant();
         }
-        return line.path("done").asBoolean()
-                ? ended(
-                        Optional.of(line.path("folder").asText()),
-                        "On %s%s"
-                                .formatted(
-                                        line.path("server").asText(),
-                                        remarks.isEmpty() ? "" : ": " + String.join("; ", remarks)))
+        var details = remarks.isEmpty() ? "" : ": " + String.join("; ", remarks);
+        return line.done()
+                ? ended(Optional.of(line.folder()), "On " + line.server() + details)
                 : Optional.empty();
     }
 

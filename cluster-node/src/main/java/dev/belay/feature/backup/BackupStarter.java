@@ -1,6 +1,6 @@
 package dev.belay.feature.backup;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.core.JsonProcessingException;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.ServerQueries;
@@ -15,6 +15,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
 import dev.belay.feature.vm.VmQueries;
 import dev.belay.http.Json;
+import dev.belay.input.Progress;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
@@ -151,35 +152,28 @@ record BackupStarter(
      */
     private GuestStreams recorded(VmName vm, GuestStreams steps) {
         return new GuestStreams(
-                steps.fromGuest()
-                        .mapAsync(
-                                1,
-                                line -> {
-                                    var step = Json.MAPPER.readTree(line.utf8String());
-                                    if (!step.path("done").asBoolean()) {
-                                        return CompletableFuture.completedFuture(line);
-                                    }
-                                    var backup =
-                                            new StoredBackup(
-                                                    new ServerName(step.path("server").asText()),
-                                                    step.path("folder").asText(),
-                                                    step.path("mountPoint").asText(),
-                                                    step.path("fileSystem").asText(),
-                                                    step.path("removed")
-                                                            .valueStream()
-                                                            .map(JsonNode::asText)
-                                                            .toList());
-                                    return entities.request(
-                                                    Singletons.BACKUPS,
-                                                    new BackupPlanInput.RecordBackup(vm, backup),
-                                                    Optional.empty())
-                                            .handle((_, failure) ->
-                                                    failure == null
-                                                            ? line
-                                                            : unrecorded(backup, failure)
-                                                                    .concat(line));
-                                }),
-                steps.toGuest());
+                steps.fromGuest().mapAsync(1, line -> record(vm, line)), steps.toGuest());
+    }
+
+    private CompletionStage<ByteString> record(VmName vm, ByteString line)
+            throws JsonProcessingException {
+        var step = Progress.parse(line.utf8String());
+        if (!step.done()) {
+            return CompletableFuture.completedFuture(line);
+        }
+        var backup =
+                new StoredBackup(
+                        new ServerName(step.server()),
+                        step.folder(),
+                        step.mountPoint(),
+                        step.fileSystem(),
+                        step.removed());
+        return entities.request(
+                        Singletons.BACKUPS,
+                        new BackupPlanInput.RecordBackup(vm, backup),
+                        Optional.empty())
+                .handle((_, failure) ->
+                        failure == null ? line : unrecorded(backup, failure).concat(line));
     }
 
     private static ByteString unrecorded(StoredBackup backup, Throwable failure) {

@@ -142,7 +142,11 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
     /** Opens a stream to the guest, on whichever server runs it. */
     public CompletionStage<Reply<GuestStreams>> open(Present vm, GuestDoor door) {
         var name = vm.vm().spec().name();
-        var right = Rights.right(vm);
+        var right =
+                Rights.right(vm)
+                        .filter(held ->
+                                reader.nodes().stream()
+                                        .anyMatch(node -> node.name().equals(held.server())));
         var refusal = reader.versionRefusal(GUEST_ACCESS_SINCE);
         return refusal.isPresent() || right.isEmpty()
                 ? CompletableFuture.completedFuture(

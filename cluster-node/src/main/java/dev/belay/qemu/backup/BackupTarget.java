@@ -1,9 +1,7 @@
 package dev.belay.qemu.backup;
 
 import dev.belay.decision.backup.BackupJob;
-import dev.belay.model.BackupContext;
-import dev.belay.model.ServerName;
-import dev.belay.model.StoredBackup;
+import dev.belay.decision.backup.MountRule;
 import dev.belay.qemu.host.Mounts;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -18,8 +16,6 @@ import java.util.stream.Stream;
  * went. Blocks.
  */
 final class BackupTarget {
-    private static final String ACCEPT =
-            "If the change is intended, run one backup with --accept-mount";
 
     private BackupTarget() {}
 
@@ -83,12 +79,18 @@ final class BackupTarget {
                                 "%s is listed in /etc/fstab, but is not mounted. Mount it"
                                         .formatted(point));
                     });
-            job.history().ifPresent(known -> requireScheduled(target, mount, known));
-            requireSame(
-                    target,
-                    mount,
-                    job.disks().server(),
-                    job.history().map(BackupContext::previous).orElse(List.of()));
+            var rule = rule(target, mount);
+            var changed =
+                    job.history()
+                            .flatMap(known ->
+                                    rule.scheduleLost(known)
+                                            .or(() ->
+                                                    rule.changed(
+                                                            job.disks().server(),
+                                                            known.previous())));
+            if (changed.isPresent()) {
+                throw refusal(changed.get());
+            }
         }
         if (!Files.isWritable(target)) {
             throw mount.point().equals("/")
@@ -102,53 +104,12 @@ final class BackupTarget {
         return mount;
     }
 
-    /**
-     * Fails if the target is on other storage than last time. Device names and addresses may
-     * change, so finding the last backup there is proof enough.
-     */
-    static void requireSame(Path target, Mount now, ServerName self, List<StoredBackup> previous) {
-        if (previous.isEmpty() || Files.isDirectory(Path.of(previous.getLast().folder()))) {
-            return;
-        }
-        var latest = previous.getLast();
-        var own =
-                previous.stream()
-                        .filter(backup ->
-                                backup.server().equals(self)
-                                        && backup.mountPoint().equals(latest.mountPoint()))
-                        .findFirst();
-        var before = own.orElse(latest);
-        // Each server may have a disk of its own there, so only the mount point is compared between
-        // servers.
-        boolean isSame =
-                before.mountPoint().equals(now.point())
-                        && (own.isEmpty()
-                                || before.fileSystem().equals(now.fileSystem())
-                                || Files.isDirectory(Path.of(before.folder())));
-        if (!isSame) {
-            throw refusal(
-                    "the mount for %s has changed: the last backup went to %s at %s, but the directory is now on %s at %s. Mount the backup storage. %s"
-                            .formatted(
-                                    target,
-                                    before.fileSystem(),
-                                    before.mountPoint(),
-                                    now.fileSystem(),
-                                    now.point(),
-                                    ACCEPT));
-        }
-    }
-
-    /** Belay 0.2.0 recorded no mounts, so its schedules are checked by their backups. */
-    static void requireScheduled(Path target, Mount now, BackupContext known) {
-        if (known.previous().isEmpty()
-                && !known.recorded().isEmpty()
-                && now.point().equals("/")
-                && known.recorded().stream()
-                        .noneMatch(name -> Files.isDirectory(target.resolve(name)))) {
-            throw refusal(
-                    "%s has none of this schedule's earlier backups, and nothing is mounted there. Mount the backup storage. %s"
-                            .formatted(target, ACCEPT));
-        }
+    static MountRule rule(Path target, Mount now) {
+        return new MountRule(
+                target.toString(),
+                now.point(),
+                now.fileSystem(),
+                path -> Files.isDirectory(Path.of(path)));
     }
 
     private static HypervisorException refusal(String message) {

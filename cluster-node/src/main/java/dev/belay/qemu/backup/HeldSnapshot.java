@@ -1,7 +1,7 @@
 package dev.belay.qemu.backup;
 
+import dev.belay.os.Waiting;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.host.Waiting;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package dev.belay.qemu.disk;
 
 import com.sun.nio.file.ExtendedOpenOption;
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

@@ -4,13 +4,13 @@ import dev.belay.decision.Past;
 import dev.belay.decision.Past.Legacy;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
+import dev.belay.os.DurableFile;
 import dev.belay.qemu.disk.LegMarks.Mark;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -68,7 +68,7 @@ final class EarlierLegs {
         }
         LegMarks.beginAnew(coming.get(), epoch);
         Files.move(coming.get(), paths.folder(vm), StandardCopyOption.ATOMIC_MOVE);
-        LegMarks.force(paths.root(), StandardOpenOption.READ);
+        DurableFile.force(paths.root());
         log.info("{} is reusing the disks of former VM '{}'", vm, legacy.vm());
     }
 
@@ -130,7 +130,7 @@ final class EarlierLegs {
 
     private void move(Path folder, Path aside) throws IOException {
         Files.move(folder, aside, StandardCopyOption.ATOMIC_MOVE);
-        LegMarks.force(paths.root(), StandardOpenOption.READ);
+        DurableFile.force(paths.root());
     }
 
     /**
@@ -158,7 +158,7 @@ final class EarlierLegs {
         for (var aside : paths.asides(vm)) {
             if (LegMarks.since(aside).filter(past::owns).isPresent()) {
                 Files.move(aside, paths.folder(vm), StandardCopyOption.ATOMIC_MOVE);
-                LegMarks.force(paths.root(), StandardOpenOption.READ);
+                DurableFile.force(paths.root());
                 log.info("{} is reusing the disks from {}", vm, aside);
                 return;
             }

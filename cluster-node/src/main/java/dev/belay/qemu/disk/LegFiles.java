@@ -6,6 +6,7 @@ import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.os.DurableFile;
 import dev.belay.qemu.disk.LegMarks.Mark;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.UefiFiles;
@@ -245,7 +246,7 @@ public final class LegFiles {
         for (var file : overlays) {
             images.commit(disk, file);
         }
-        LegMarks.force(paths.leg(vm, disk), StandardOpenOption.WRITE);
+        DurableFile.force(paths.leg(vm, disk), StandardOpenOption.WRITE);
     }
 
     // --- For a secondary -----------------------------------------------------------------------
@@ -302,7 +303,7 @@ public final class LegFiles {
                 LegRoom.setLength(leg, disk, sizes.get(k));
             } else {
                 // What is the same there will not be written again, and may be in memory only.
-                LegMarks.force(leg, StandardOpenOption.WRITE);
+                DurableFile.force(leg, StandardOpenOption.WRITE);
             }
             if (overlaid) {
                 images.overlay(disk, paths.hidden(vm, disk, epoch), leg, "raw");
@@ -313,7 +314,7 @@ public final class LegFiles {
                         "qcow2");
             }
         }
-        LegMarks.force(paths.folder(vm), StandardOpenOption.READ);
+        DurableFile.force(paths.folder(vm));
         return base;
     }
 
@@ -412,7 +413,7 @@ public final class LegFiles {
             if (!left.remove(disk.name())) {
                 return;
             }
-            LegMarks.force(paths.leg(vm, disk), StandardOpenOption.WRITE);
+            DurableFile.force(paths.leg(vm, disk), StandardOpenOption.WRITE);
             if (left.isEmpty()) {
                 marks.remove(vm);
             } else {

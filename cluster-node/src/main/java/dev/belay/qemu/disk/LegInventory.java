@@ -4,6 +4,7 @@ import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.os.DurableFile;
 import dev.belay.qemu.disk.LegMarks.Mark;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.DiskFile;
@@ -11,7 +12,6 @@ import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -144,6 +144,6 @@ public final class LegInventory {
         if (LegPaths.legs(folder).isEmpty()) {
             LegPaths.removeNotes(folder);
         }
-        LegMarks.force(paths.root(), StandardOpenOption.READ);
+        DurableFile.force(paths.root());
     }
 }

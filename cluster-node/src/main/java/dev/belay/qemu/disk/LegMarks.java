@@ -6,7 +6,6 @@ import dev.belay.os.DurableFile;
 import dev.belay.qemu.host.Boot;
 import dev.belay.qemu.host.StoredJson;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -60,7 +59,7 @@ final class LegMarks {
 
     void remove(VmName vm) throws IOException {
         if (Files.deleteIfExists(paths.markFile(vm))) {
-            force(paths.folder(vm), StandardOpenOption.READ);
+            DurableFile.force(paths.folder(vm));
         }
     }
 
@@ -94,7 +93,7 @@ final class LegMarks {
                 Files.deleteIfExists(note);
             }
         }
-        force(folder, StandardOpenOption.READ);
+        DurableFile.force(folder);
     }
 
     Optional<Epoch> since(VmName vm) throws IOException {
@@ -128,7 +127,7 @@ final class LegMarks {
 
     void used(VmName vm) throws IOException {
         if (Files.deleteIfExists(paths.unusedFile(vm))) {
-            force(paths.folder(vm), StandardOpenOption.READ);
+            DurableFile.force(paths.folder(vm));
         }
     }
 
@@ -159,7 +158,7 @@ final class LegMarks {
         var base = base(vm);
         if (base.isPresent()) {
             for (var disk : paths.legs(vm)) {
-                force(paths.leg(vm, disk), StandardOpenOption.WRITE);
+                DurableFile.force(paths.leg(vm, disk), StandardOpenOption.WRITE);
             }
             DurableFile.write(
                     paths.baseFile(vm),
@@ -180,7 +179,7 @@ final class LegMarks {
 
     void touched(VmName vm) throws IOException {
         if (Files.deleteIfExists(paths.baseFile(vm))) {
-            force(paths.folder(vm), StandardOpenOption.READ);
+            DurableFile.force(paths.folder(vm));
         }
     }
 
@@ -206,7 +205,7 @@ final class LegMarks {
     static void distrust(Path folder) throws IOException {
         DurableFile.write(folder.resolve(LegPaths.SET_BACK), "");
         if (Files.deleteIfExists(folder.resolve(LegPaths.BASE))) {
-            force(folder, StandardOpenOption.READ);
+            DurableFile.force(folder);
         }
     }
 
@@ -219,11 +218,5 @@ final class LegMarks {
         return Files.exists(file)
                 ? Optional.of(StoredJson.MAPPER.readValue(file.toFile(), type))
                 : Optional.empty();
-    }
-
-    static void force(Path path, StandardOpenOption mode) throws IOException {
-        try (var channel = FileChannel.open(path, mode)) {
-            channel.force(true);
-        }
     }
 }

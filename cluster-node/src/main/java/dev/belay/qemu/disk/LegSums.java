@@ -2,7 +2,7 @@ package dev.belay.qemu.disk;
 
 import com.sun.nio.file.ExtendedOpenOption;
 import dev.belay.os.SparseFile;
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

@@ -4,6 +4,7 @@ import dev.belay.backup.Verification;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
+import dev.belay.os.DurableFile;
 import dev.belay.qemu.disk.LegMarks.Mark;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -81,7 +82,7 @@ final class NewLegs {
         }
         enlarge(fresh, disk);
         Files.move(fresh, leg, StandardCopyOption.ATOMIC_MOVE);
-        LegMarks.force(paths.folder(vm), StandardOpenOption.READ);
+        DurableFile.force(paths.folder(vm));
     }
 
     /**
@@ -126,6 +127,6 @@ final class NewLegs {
     private static void enlarge(Path leg, DiskSpec disk) throws IOException {
         long length = leg.toFile().length();
         LegRoom.setLength(leg, disk, Math.max(length, disk.sizeMiB() * QemuImg.MIB));
-        LegMarks.force(leg, StandardOpenOption.WRITE);
+        DurableFile.force(leg, StandardOpenOption.WRITE);
     }
 }

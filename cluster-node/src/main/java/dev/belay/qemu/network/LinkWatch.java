@@ -1,6 +1,6 @@
 package dev.belay.qemu.network;
 
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

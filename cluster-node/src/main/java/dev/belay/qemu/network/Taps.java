@@ -1,7 +1,7 @@
 package dev.belay.qemu.network;
 
 import dev.belay.os.Tool;
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -2,8 +2,8 @@ package dev.belay.qemu.pair;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.Epoch;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.host.Laps;
-import dev.belay.qemu.host.Waiting;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;

@@ -2,8 +2,8 @@ package dev.belay.qemu.pair;
 
 import dev.belay.decision.replica.CheckpointPace;
 import dev.belay.os.Tool;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.host.PairSettings;
-import dev.belay.qemu.host.Waiting;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.HypervisorException;

@@ -1,6 +1,6 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.replica.ProcessId;
 import java.io.IOException;
 import java.lang.foreign.Arena;

@@ -1,6 +1,6 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.replica.HypervisorException;
 import java.time.Duration;

@@ -2,10 +2,10 @@ package dev.belay.qemu.pair;
 
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.PairAddress;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.Laps;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.host.Waiting;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;

@@ -2,7 +2,7 @@ package dev.belay.qemu.pair;
 
 import dev.belay.cluster.Refusal;
 import dev.belay.model.PairAddress;
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;

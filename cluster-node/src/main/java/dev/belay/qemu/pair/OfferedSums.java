@@ -1,9 +1,9 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.LegSums;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.host.Waiting;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
 import java.io.IOException;

@@ -2,7 +2,7 @@ package dev.belay.qemu.pair;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.PairPurpose;
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.PairListener;
 import java.time.Duration;

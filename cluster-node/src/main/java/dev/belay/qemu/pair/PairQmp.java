@@ -3,7 +3,7 @@ package dev.belay.qemu.pair;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.RunRight;
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replica.QemuCommand;

@@ -2,7 +2,7 @@ package dev.belay.qemu.pair;
 
 import dev.belay.model.RunRight;
 import dev.belay.os.BootClock;
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.network.Gate;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,8 +1,8 @@
 package dev.belay.qemu.pair;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.host.PairSettings;
-import dev.belay.qemu.host.Waiting;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Manifest;
 import dev.belay.replica.ReplicaEvent;

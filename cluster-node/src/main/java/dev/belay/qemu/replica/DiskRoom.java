@@ -1,6 +1,6 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,7 +2,7 @@ package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.CdromSpec;
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import java.io.IOException;

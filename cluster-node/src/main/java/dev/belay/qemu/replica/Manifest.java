@@ -5,13 +5,11 @@ import dev.belay.model.VmSpec;
 import dev.belay.qemu.host.Boot;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.replica.ReplicaFiles.Role;
+import io.soabase.recordbuilder.core.RecordBuilder;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Optional;
 
@@ -26,6 +24,7 @@ import java.util.Optional;
  * @param overlays files to delete when the replica has ended
  * @param ended how it ended, in words; absent while it runs or nobody has looked
  */
+@RecordBuilder
 public record Manifest(
         RunRight right,
         VmSpec spec,
@@ -91,37 +90,16 @@ public record Manifest(
     }
 
     public Manifest withQemu(Leashed started) {
-        return new Manifest(
-                right,
-                spec,
-                boot,
-                phase,
-                Optional.of(started),
-                storage,
-                nbdPort,
-                taps,
-                overlays,
-                ended);
+        return ManifestBuilder.builder(this).qemu(Optional.of(started)).build();
     }
 
     public Manifest withStorage(Leashed started) {
-        return new Manifest(
-                right,
-                spec,
-                boot,
-                phase,
-                qemu,
-                Optional.of(started),
-                nbdPort,
-                taps,
-                overlays,
-                ended);
+        return ManifestBuilder.builder(this).storage(Optional.of(started)).build();
     }
 
     /** Its guest uses another server's disks: what serves its own is no part of it any more. */
     Manifest withoutStorage() {
-        return new Manifest(
-                right, spec, boot, phase, qemu, Optional.empty(), nbdPort, taps, overlays, ended);
+        return ManifestBuilder.builder(this).storage(Optional.empty()).build();
     }
 
     /** They may not answer, ever. */
@@ -130,28 +108,16 @@ public record Manifest(
     }
 
     public Manifest withTaps(List<String> made) {
-        return new Manifest(
-                right, spec, boot, phase, qemu, storage, nbdPort, made, overlays, ended);
+        return ManifestBuilder.builder(this).taps(made).build();
     }
 
     /** Of a copy of disks alone, before it gets its guest: that has other media by now. */
     public Manifest withSpec(VmSpec changed) {
-        return new Manifest(
-                right, changed, boot, phase, qemu, storage, nbdPort, taps, overlays, ended);
+        return ManifestBuilder.builder(this).spec(changed).build();
     }
 
     Manifest withoutQemu() {
-        return new Manifest(
-                right,
-                spec,
-                boot,
-                phase,
-                Optional.empty(),
-                storage,
-                nbdPort,
-                taps,
-                overlays,
-                ended);
+        return ManifestBuilder.builder(this).qemu(Optional.empty()).build();
     }
 
     public Manifest withNbdPort(int port) {
@@ -159,22 +125,11 @@ public record Manifest(
     }
 
     public Manifest toRunning() {
-        return new Manifest(
-                right, spec, boot, Phase.RUNNING, qemu, storage, nbdPort, taps, overlays, ended);
+        return ManifestBuilder.builder(this).phase(Phase.RUNNING).build();
     }
 
     public Manifest toEnded(String how) {
-        return new Manifest(
-                right,
-                spec,
-                boot,
-                Phase.ENDED,
-                qemu,
-                storage,
-                nbdPort,
-                taps,
-                overlays,
-                Optional.of(how));
+        return ManifestBuilder.builder(this).phase(Phase.ENDED).ended(Optional.of(how)).build();
     }
 
     public static Optional<Manifest> read(Path file) throws IOException {
@@ -188,17 +143,11 @@ public record Manifest(
     private Manifest ofThisBoot() throws IOException {
         return boot.equals(Boot.current())
                 ? this
-                : new Manifest(
-                        right,
-                        spec,
-                        boot,
-                        phase,
-                        Optional.empty(),
-                        Optional.empty(),
-                        0,
-                        taps,
-                        overlays,
-                        ended);
+                : ManifestBuilder.builder(this)
+                        .qemu(Optional.empty())
+                        .storage(Optional.empty())
+                        .nbdPort(0)
+                        .build();
     }
 
     /**
@@ -207,18 +156,7 @@ public record Manifest(
      */
     public void write(Path file) throws IOException {
         var fresh = file.resolveSibling(file.getFileName() + ".tmp");
-        try (var channel =
-                FileChannel.open(
-                        fresh,
-                        StandardOpenOption.CREATE,
-                        StandardOpenOption.TRUNCATE_EXISTING,
-                        StandardOpenOption.WRITE)) {
-            var bytes = ByteBuffer.wrap(StoredJson.MAPPER.writeValueAsBytes(this));
-            while (bytes.hasRemaining()) {
-                channel.write(bytes);
-            }
-        }
-        Files.move(
-                fresh, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        Files.write(fresh, StoredJson.MAPPER.writeValueAsBytes(this));
+        Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
     }
 }

@@ -1,6 +1,6 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.LegFiles;
-import dev.belay.qemu.host.Waiting;
 import dev.belay.qemu.network.Gate;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.replica.Manifest.Leashed;

@@ -2,7 +2,7 @@ package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.RunRight;
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.network.GuestCards;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.qmp.QmpClient;

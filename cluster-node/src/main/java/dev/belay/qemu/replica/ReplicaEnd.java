@@ -1,7 +1,7 @@
 package dev.belay.qemu.replica;
 
 import dev.belay.decision.VmInput.Cause;
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;
 import java.io.IOException;

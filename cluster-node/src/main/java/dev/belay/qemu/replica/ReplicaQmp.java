@@ -1,7 +1,7 @@
 package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.qmp.QmpListener;

@@ -1,6 +1,6 @@
 package dev.belay.qemu.uplink;
 
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.network.Arp;
 import dev.belay.qemu.network.Link;
 import java.io.IOException;

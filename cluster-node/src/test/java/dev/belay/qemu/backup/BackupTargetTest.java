@@ -1,7 +1,6 @@
 package dev.belay.qemu.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
@@ -14,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -26,14 +26,17 @@ class BackupTargetTest {
 
     @TempDir private Path target;
 
-    private void check(BackupTarget.Mount now, ServerName server) {
-        BackupTarget.requireSame(
-                target,
-                now,
-                server,
-                List.of(
-                        new StoredBackup(
-                                ALPHA, target + "/last", "/backup", "ext4 /dev/sdb1", List.of())));
+    private Optional<String> check(BackupTarget.Mount now, ServerName server) {
+        return BackupTarget.rule(target, now)
+                .changed(
+                        server,
+                        List.of(
+                                new StoredBackup(
+                                        ALPHA,
+                                        target + "/last",
+                                        "/backup",
+                                        "ext4 /dev/sdb1",
+                                        List.of())));
     }
 
     @Test
@@ -52,17 +55,17 @@ class BackupTargetTest {
     @Test
     void anUnmountedTargetIsRefusedAlsoByAServerThatNeverUsedIt() {
         for (var server : List.of(ALPHA, BRAVO)) {
-            assertThatThrownBy(() -> check(ROOT, server))
-                    .hasMessageContainingAll("has changed", "/dev/sdb1", "--accept-mount");
+            assertThat(check(ROOT, server).orElseThrow())
+                    .contains("has changed", "/dev/sdb1", "--accept-mount");
         }
     }
 
     @Test
     void anotherDeviceIsFineOnAnotherServerOrIfItHasTheLastBackup() throws IOException {
-        assertThatThrownBy(() -> check(OTHER, ALPHA)).hasMessageContaining("/dev/sdc1");
-        assertThatCode(() -> check(OTHER, BRAVO)).doesNotThrowAnyException();
+        assertThat(check(OTHER, ALPHA).orElseThrow()).contains("/dev/sdc1");
+        assertThat(check(OTHER, BRAVO)).isEmpty();
         Files.createDirectory(target.resolve("last"));
-        assertThatCode(() -> check(OTHER, ALPHA)).doesNotThrowAnyException();
+        assertThat(check(OTHER, ALPHA)).isEmpty();
     }
 
     @Test
@@ -81,10 +84,9 @@ class BackupTargetTest {
         var known =
                 new BackupContext(
                         "a", "1", BackupOptions.DAILY, List.of(), List.of("last"), List.of());
-        assertThatThrownBy(() -> BackupTarget.requireScheduled(target, ROOT, known))
-                .hasMessageContaining("nothing is mounted");
+        var rule = BackupTarget.rule(target, ROOT);
+        assertThat(rule.scheduleLost(known).orElseThrow()).contains("nothing is mounted");
         Files.createDirectory(target.resolve("last"));
-        assertThatCode(() -> BackupTarget.requireScheduled(target, ROOT, known))
-                .doesNotThrowAnyException();
+        assertThat(rule.scheduleLost(known)).isEmpty();
     }
 }

@@ -6,7 +6,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpListener;
 import dev.belay.qemu.qmp.QmpTap;

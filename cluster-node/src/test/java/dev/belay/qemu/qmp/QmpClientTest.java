@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.qemu.host.Waiting;
+import dev.belay.os.Waiting;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,9 +1,8 @@
 package dev.belay.persistence.raft;
 
-import com.typesafe.config.Config;
+import io.soabase.recordbuilder.core.RecordBuilder;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
@@ -20,6 +19,7 @@ import java.util.Map;
  * @param requestTimeout after this a write's outcome is unknown, and a read failed
  * @param snapshotThreshold Raft entries between two snapshot files
  */
+@RecordBuilder
 public record JournalSettings(
         String node,
         Map<String, String> voters,
@@ -71,83 +71,30 @@ public record JournalSettings(
                 20_000);
     }
 
-    /** From {@code belay.persistence.raft}; its keys are described in reference.conf. */
-    public static JournalSettings from(Config raft) {
-        var voters = new LinkedHashMap<String, String>();
-        var configured = raft.getConfig("voters");
-        raft.getObject("voters")
-                .keySet()
-                .forEach(name ->
-                        voters.put(
-                                name,
-                                configured.getString(
-                                        com.typesafe.config.ConfigUtil.joinPath(name))));
-        return new JournalSettings(
-                raft.getString("node"),
-                voters,
-                Beginning.CONFIGURED,
-                Path.of(raft.getString("folder")),
-                raft.getDuration("election-timeout-min"),
-                raft.getDuration("election-timeout-max"),
-                raft.getDuration("attempt-timeout"),
-                raft.getDuration("request-timeout"),
-                raft.getLong("snapshot-threshold"));
-    }
-
     /** The same with other election time-outs. */
     public JournalSettings withElectionTimeouts(Duration min, Duration max) {
-        return new JournalSettings(
-                node,
-                voters,
-                beginning,
-                folder,
-                min,
-                max,
-                attemptTimeout,
-                requestTimeout,
-                snapshotThreshold);
+        return JournalSettingsBuilder.builder(this)
+                .electionTimeoutMin(min)
+                .electionTimeoutMax(max)
+                .build();
     }
 
     /** The same with other time-outs of one attempt and of a whole request. */
     public JournalSettings withRequestTimeouts(Duration attempt, Duration request) {
-        return new JournalSettings(
-                node,
-                voters,
-                beginning,
-                folder,
-                electionTimeoutMin,
-                electionTimeoutMax,
-                attempt,
-                request,
-                snapshotThreshold);
+        return JournalSettingsBuilder.builder(this)
+                .attemptTimeout(attempt)
+                .requestTimeout(request)
+                .build();
     }
 
     /** The same with another number of entries between snapshot files. */
     public JournalSettings withSnapshotThreshold(long entries) {
-        return new JournalSettings(
-                node,
-                voters,
-                beginning,
-                folder,
-                electionTimeoutMin,
-                electionTimeoutMax,
-                attemptTimeout,
-                requestTimeout,
-                entries);
+        return JournalSettingsBuilder.builder(this).snapshotThreshold(entries).build();
     }
 
     /** The same for a journal whose voters come and go. */
     public JournalSettings with(Beginning other) {
-        return new JournalSettings(
-                node,
-                voters,
-                other,
-                folder,
-                electionTimeoutMin,
-                electionTimeoutMax,
-                attemptTimeout,
-                requestTimeout,
-                snapshotThreshold);
+        return JournalSettingsBuilder.builder(this).beginning(other).build();
     }
 
     /** Whether voters may be others than the settings name. */

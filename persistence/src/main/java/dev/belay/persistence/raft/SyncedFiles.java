@@ -1,11 +1,10 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.os.DurableFile;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 
 /** Puts files on the disk of which Ratis believes that they are there. */
 final class SyncedFiles {
@@ -18,7 +17,7 @@ final class SyncedFiles {
         }
         try (var paths = Files.walk(folder)) {
             for (var path : paths.toList()) {
-                sync(path);
+                DurableFile.force(path);
             }
         }
     }
@@ -40,7 +39,7 @@ final class SyncedFiles {
                 // The kernel does not copy this, as it may let both files share what is on the
                 // disk.
                 Files.write(again, Files.readAllBytes(segment));
-                sync(again);
+                DurableFile.force(again);
                 Files.move(
                         again,
                         segment,
@@ -48,25 +47,6 @@ final class SyncedFiles {
                         StandardCopyOption.REPLACE_EXISTING);
             }
         }
-        sync(log);
-    }
-
-    /** Writes a small file whole or not at all. It is on the disk when this returns. */
-    static void write(Path file, String text) throws IOException {
-        var folder = file.toAbsolutePath().resolveSibling("");
-        var fresh = file.resolveSibling(file.getFileName() + ".new");
-        Files.createDirectories(folder);
-        Files.writeString(fresh, text);
-        sync(fresh);
-        Files.move(
-                fresh, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-        sync(folder);
-    }
-
-    /** Syncs a file or a folder. For Linux it does not matter how that was opened. */
-    private static void sync(Path path) throws IOException {
-        try (var channel = FileChannel.open(path, StandardOpenOption.READ)) {
-            channel.force(true);
-        }
+        DurableFile.force(log);
     }
 }

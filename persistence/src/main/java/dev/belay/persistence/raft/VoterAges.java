@@ -2,6 +2,7 @@ package dev.belay.persistence.raft;
 
 import static java.util.stream.Collectors.joining;
 
+import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,7 +35,7 @@ final class VoterAges {
         }
         var next = new TreeMap<>(ages);
         next.put(voter, age);
-        SyncedFiles.write(
+        DurableFile.write(
                 file,
                 next.entrySet().stream()
                         .map(known -> known.getKey() + " " + known.getValue() + "\n")

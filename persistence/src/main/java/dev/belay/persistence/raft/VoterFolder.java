@@ -1,10 +1,11 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.os.Directories;
+import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.util.Comparator;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -60,13 +61,13 @@ final class VoterFolder {
         if (!hasLog() || Files.exists(obsolete())) {
             // A store without its log belongs to another history, and a log that was never begun
             // to none.
-            deleteAll(store());
-            deleteAll(raft());
+            Directories.delete(store());
+            Directories.delete(raft());
             Files.deleteIfExists(setBack());
             Files.deleteIfExists(obsolete());
         }
         // Parts of snapshots that never became whole; nobody else takes them away.
-        deleteAll(raft().resolve("tmp"));
+        Directories.delete(raft().resolve("tmp"));
     }
 
     /** Gives up what another voter stored here: this node has a new vote, under a new id. */
@@ -77,18 +78,7 @@ final class VoterFolder {
             clear();
             forgetThatItBeganAnew();
         }
-        SyncedFiles.write(owner, id);
-    }
-
-    private static void deleteAll(Path tree) throws IOException {
-        if (!Files.exists(tree)) {
-            return;
-        }
-        try (var paths = Files.walk(tree)) {
-            for (var path : paths.sorted(Comparator.reverseOrder()).toList()) {
-                Files.delete(path);
-            }
-        }
+        DurableFile.write(owner, id);
     }
 
     /** Whether the folder was found to be set back, and the others still count this voter. */
@@ -98,7 +88,7 @@ final class VoterFolder {
 
     /** Remembers it, as the voter may be older at its next start than the others know. */
     void rememberThatItWasSetBack() throws IOException {
-        SyncedFiles.write(setBack(), "");
+        DurableFile.write(setBack(), "");
     }
 
     private Path setBack() {
@@ -107,7 +97,7 @@ final class VoterFolder {
 
     /** Gives up the log: the next start finds none. The others must have let this voter go. */
     void giveUpLog() throws IOException {
-        SyncedFiles.write(obsolete(), "");
+        DurableFile.write(obsolete(), "");
     }
 
     private Path obsolete() {

@@ -1,7 +1,8 @@
-package dev.belay.cli.client;
+package dev.belay.input;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.util.List;
 import java.util.Optional;
 
@@ -22,9 +23,13 @@ public record Progress(
         String server,
         String name,
         String folder,
+        String mountPoint,
+        String fileSystem,
         List<String> removed) {
+    private static final ObjectMapper JSON = new ObjectMapper();
+
     public static Progress parse(String text) throws JsonProcessingException {
-        var line = ApiClient.MAPPER.readTree(text);
+        var line = JSON.readTree(text);
         return new Progress(
                 text,
                 line.path("done").asBoolean(),
@@ -34,6 +39,8 @@ public record Progress(
                 line.path("server").asText(),
                 line.path("name").asText(),
                 line.path("folder").asText(),
+                line.path("mountPoint").asText(),
+                line.path("fileSystem").asText(),
                 line.path("removed").valueStream().map(JsonNode::asText).toList());
     }
 }

@@ -1,4 +1,4 @@
-package dev.belay.qemu.host;
+package dev.belay.os;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -10,7 +10,7 @@ import java.util.function.BooleanSupplier;
 
 /** Waiting on virtual threads for stages that end by their own time limit. */
 public final class Waiting {
-    /** Between two looks at what QEMU does by itself. */
+    /** The default time between two checks of a condition. */
     public static final long POLL_MILLIS = 3;
 
     private Waiting() {}
@@ -63,11 +63,15 @@ public final class Waiting {
 
     /** False when it does not come true in time. */
     public static boolean until(Duration limit, BooleanSupplier condition) {
+        return until(limit, POLL_MILLIS, condition);
+    }
+
+    public static boolean until(Duration limit, long pollMillis, BooleanSupplier condition) {
         for (var end = System.nanoTime() + limit.toNanos(); ; ) {
             if (condition.getAsBoolean()) {
                 return true;
             }
-            if (System.nanoTime() > end || !millis(POLL_MILLIS)) {
+            if (System.nanoTime() > end || !millis(pollMillis)) {
                 return false;
             }
         }
