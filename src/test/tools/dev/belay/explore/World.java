@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -360,7 +361,8 @@ final class World {
                                 Setup.SERVER_MEMORY,
                                 maintenance(i),
                                 Optional.of(Setup.QEMU),
-                                live.map(ServerState.Live::components).orElse(List.of())));
+                                live.map(ServerState.Live::components).orElse(List.of()),
+                                Map.of()));
             }
         }
         var claims = new ArrayList<ClusterView.Claim>();

@@ -12,18 +12,17 @@ import org.slf4j.LoggerFactory;
  * Keeps this node's vote while its machine shuts down, as long as others need it. Machines that
  * shut down together, as with a UPS, would otherwise take the majority from the last guests: these
  * would be paused while they power off, and killed half a minute later.
+ *
+ * @param runsVms whether a server runs any, as far as this node knows
+ * @param port that of the other nodes' lifelines
  */
-public final class LastVote {
+public record LastVote(
+        NodeDirectory directory, Predicate<ServerName> runsVms, Lifeline lifeline, int port) {
     private static final Logger LOG = LoggerFactory.getLogger(LastVote.class);
     private static final Duration PAUSE = Duration.ofMillis(500);
 
     /** A UPS may tell the other machines some seconds later. */
     private static final Duration FOR_OTHERS_TO_BEGIN = Duration.ofSeconds(20);
-
-    private final NodeDirectory directory;
-    private final Predicate<ServerName> runsVms;
-    private final Lifeline lifeline;
-    private final int port;
 
     /** What this node's vote is needed for. */
     enum Need {
@@ -32,18 +31,6 @@ public final class LastVote {
         LEAVING_GUESTS,
         /** VMs run on servers that stay, or that are not told yet to shut down. */
         MAJORITY
-    }
-
-    /**
-     * @param runsVms whether a server runs any, as far as this node knows
-     * @param port that of the other nodes' lifelines
-     */
-    public LastVote(
-            NodeDirectory directory, Predicate<ServerName> runsVms, Lifeline lifeline, int port) {
-        this.directory = directory;
-        this.runsVms = runsVms;
-        this.lifeline = lifeline;
-        this.port = port;
     }
 
     /** Tells the other nodes, when they ask, that this one is about to go. */

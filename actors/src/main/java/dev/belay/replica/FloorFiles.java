@@ -14,12 +14,7 @@ import java.nio.file.Path;
  * to it is begun here again, however often the node's process starts anew (safety.md 19). A file
  * for each VM, named after it, with the number in it.
  */
-public final class FloorFiles {
-    private final Path folder;
-
-    public FloorFiles(Path folder) {
-        this.folder = folder;
-    }
+public record FloorFiles(Path folder) {
 
     /**
      * @throws UncheckedIOException there is one that cannot be read: nothing of the VM may start

@@ -13,8 +13,10 @@ import java.util.Optional;
 /**
  * The incarnation that this server was given last, with the boot in which it was, and whether it
  * was ended since, and the terms of its leases: one line, written whole or not at all.
+ *
+ * @param terms of the leases of the incarnations that are saved
  */
-public final class IncarnationFile {
+public record IncarnationFile(Path path, LeaseTerms terms) {
     private static final String CLEAN = "clean";
     private static final String LEASE = "lease=";
 
@@ -27,17 +29,6 @@ public final class IncarnationFile {
         public Incarnation usableIn(String boot) {
             return bootId.equals(boot) && !clean ? incarnation : Incarnation.NONE;
         }
-    }
-
-    private final Path path;
-    private final LeaseTerms terms;
-
-    /**
-     * @param terms of the leases of the incarnations that are saved
-     */
-    public IncarnationFile(Path path, LeaseTerms terms) {
-        this.path = path;
-        this.terms = terms;
     }
 
     /**

@@ -12,8 +12,12 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.Function;
 
-/** What drives say of themselves (SMART), by {@code smartctl} where that is installed. */
-public final class DriveSensor implements Sensor {
+/**
+ * What drives say of themselves (SMART), by {@code smartctl} where that is installed.
+ *
+ * @param run runs a command in bounded time, and returns what it printed
+ */
+public record DriveSensor(Function<List<String>, String> run) implements Sensor {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /** The numbers of the attributes Current_Pending_Sector and Offline_Uncorrectable. */
@@ -21,15 +25,6 @@ public final class DriveSensor implements Sensor {
 
     /** The bit of an NVMe drive's warnings that only says how warm it is: the limits tell that. */
     private static final int WARM = 2;
-
-    private final Function<List<String>, String> run;
-
-    /**
-     * @param run runs a command in bounded time, and returns what it printed
-     */
-    public DriveSensor(Function<List<String>, String> run) {
-        this.run = run;
-    }
 
     @Override
     public String name() {

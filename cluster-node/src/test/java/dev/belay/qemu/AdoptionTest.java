@@ -11,6 +11,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.TestSettings;
 import dev.belay.qemu.replica.Manifest;
 import dev.belay.qemu.replica.ReplicaFiles;
 import dev.belay.replica.ReplicaEvent;
@@ -34,21 +35,10 @@ class AdoptionTest {
     private Path dir;
 
     private QemuSettings settings() {
-        return new QemuSettings(
-                dir.resolve("qemu"),
-                dir.resolve("qsd"),
-                dir.resolve("img"),
-                dir.resolve("leash"),
-                "tcg",
-                "pc",
-                "",
-                dir.resolve("run"),
-                dir.resolve("data"),
-                "alpha",
-                "127.0.0.1",
-                0,
-                Duration.ofMillis(100),
-                Duration.ofSeconds(5));
+        return TestSettings.in(dir)
+                .killBudget(Duration.ofMillis(100))
+                .patience(Duration.ofSeconds(5))
+                .build();
     }
 
     private static RunRight right(String vm) {

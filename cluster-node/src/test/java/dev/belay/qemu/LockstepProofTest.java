@@ -8,6 +8,7 @@ import dev.belay.os.Tool;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuBuild;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.QemuSettingsBuilder;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.replica.GuestCpu;
@@ -34,27 +35,16 @@ class LockstepProofTest {
 
     private QemuSettings settings(Path system) {
         var usual = QemuLab.settings(dir, "alpha", "BELAY_QEMU");
-        return new QemuSettings(
-                system,
-                usual.storageDaemon(),
-                usual.img(),
-                usual.leash(),
-                usual.accel(),
-                usual.machine(),
-                usual.cpu(),
-                usual.runDir(),
-                usual.disksDir(),
-                usual.serverName(),
-                usual.nbdAddress(),
-                usual.lifelinePort(),
-                usual.killBudget(),
-                usual.patience(),
-                PairSettings.with(
-                        Duration.ofMillis(400),
-                        PairSettings.DEFAULT.bounds(),
-                        PairSettings.DEFAULT.latencyBudget(),
-                        PairSettings.DEFAULT.mirrorSilence(),
-                        Optional.of(dir.resolve("proofs"))));
+        return QemuSettingsBuilder.builder(usual)
+                .system(system)
+                .pairs(
+                        PairSettings.with(
+                                Duration.ofMillis(400),
+                                PairSettings.DEFAULT.bounds(),
+                                PairSettings.DEFAULT.latencyBudget(),
+                                PairSettings.DEFAULT.mirrorSilence(),
+                                Optional.of(dir.resolve("proofs"))))
+                .build();
     }
 
     /** The real one after a line of its own. */

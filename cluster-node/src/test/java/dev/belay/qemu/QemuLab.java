@@ -14,6 +14,7 @@ import dev.belay.os.Tool;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.TestSettings;
 import dev.belay.qemu.replica.ReplicaFiles;
 import dev.belay.replica.ReplicaEvent;
 import java.io.BufferedReader;
@@ -122,22 +123,14 @@ public final class QemuLab implements AutoCloseable {
 
     private static QemuSettings settings(
             Path dir, String server, String systemVariable, PairSettings pairs) {
-        return new QemuSettings(
-                strict(dir, program(systemVariable)),
-                program("BELAY_QSD"),
-                program("BELAY_QEMU_IMG"),
-                program("BELAY_LEASH"),
-                "tcg",
-                "pc",
-                "",
-                dir.resolve("run"),
-                dir.resolve("data"),
-                server,
-                "127.0.0.1",
-                0,
-                Duration.ofMillis(250),
-                Duration.ofSeconds(30),
-                pairs);
+        return TestSettings.in(dir)
+                .system(strict(dir, program(systemVariable)))
+                .storageDaemon(program("BELAY_QSD"))
+                .img(program("BELAY_QEMU_IMG"))
+                .leash(program("BELAY_LEASH"))
+                .serverName(server)
+                .pairs(pairs)
+                .build();
     }
 
     /**

@@ -15,14 +15,8 @@ import java.util.concurrent.ConcurrentHashMap;
  * Notes which parts of a node are broken, each in a file of the node's folder: a power cut mends
  * none.
  */
-final class BrokenParts {
+record BrokenParts(Path folder) {
     private static final Map<Path, Object> MONITORS = new ConcurrentHashMap<>();
-
-    private final Path folder;
-
-    BrokenParts(Path folder) {
-        this.folder = folder;
-    }
 
     private Path file(Part part) {
         return folder.resolve("broken-" + part.word());

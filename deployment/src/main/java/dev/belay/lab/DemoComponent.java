@@ -5,20 +5,12 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /** In the demo, a disk fails under a VM that does not notice. */
-final class DemoComponent {
+record DemoComponent(Lab lab, Consumer<String> say) {
     private static final String VM = "db";
     private static final Duration PATIENCE = Duration.ofSeconds(120);
     private static final Duration BETWEEN_LINES = Duration.ofMillis(5);
     private static final int LINES = 10;
     private static final long LOOK_MILLIS = 50;
-
-    private final Lab lab;
-    private final Consumer<String> say;
-
-    DemoComponent(Lab lab, Consumer<String> say) {
-        this.lab = lab;
-        this.say = say;
-    }
 
     void show() {
         say.accept("");

@@ -9,7 +9,7 @@ import java.util.function.Consumer;
  * The demo's finale: a VM on two servers, one TCP connection, thousands of replies. A server loses
  * power, returns and loses it again, then the other one does, and nobody notices.
  */
-final class DemoLockstep {
+record DemoLockstep(Lab lab, Consumer<String> say) {
     private static final String VM = "twin";
     private static final Duration PATIENCE = Duration.ofSeconds(120);
     private static final Duration LOOK_AROUND = Duration.ofSeconds(4);
@@ -17,14 +17,6 @@ final class DemoLockstep {
     private static final int MORE_REPLIES = 100;
     private static final int LINES = 10;
     private static final long LOOK_MILLIS = 50;
-
-    private final Lab lab;
-    private final Consumer<String> say;
-
-    DemoLockstep(Lab lab, Consumer<String> say) {
-        this.lab = lab;
-        this.say = say;
-    }
 
     void show() {
         say.accept("");

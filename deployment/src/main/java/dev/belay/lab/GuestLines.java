@@ -9,15 +9,9 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 
 /** The file of lines that the test guest has on its disk. */
-final class GuestLines {
+record GuestLines(String address) {
     private static final int PORT = 8;
     private static final int PATIENCE_MILLIS = (int) Duration.ofSeconds(10).toMillis();
-
-    private final String address;
-
-    GuestLines(String address) {
-        this.address = address;
-    }
 
     /**
      * Adds lines, each of which is on the disk when it is acknowledged. Returns how many there are

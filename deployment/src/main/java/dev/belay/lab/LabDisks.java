@@ -13,8 +13,10 @@ import java.util.Optional;
  *
  * <p>Whatever {@code ip netns exec} starts sees a copy of this machine's mounts. What is mounted
  * later, as after a repair, gets there because the folder with all of these is a shared mount.
+ *
+ * @param lab its folder
  */
-final class LabDisks {
+record LabDisks(Path lab) {
     private static final String SIZE = "64G";
 
     /**
@@ -28,15 +30,6 @@ final class LabDisks {
 
     /** From this exit code on e2fsck could not mend everything. */
     private static final int NOT_MENDED = 4;
-
-    private final Path lab;
-
-    /**
-     * @param lab its folder
-     */
-    LabDisks(Path lab) {
-        this.lab = lab;
-    }
 
     private Path all() {
         return lab.resolve("disks");

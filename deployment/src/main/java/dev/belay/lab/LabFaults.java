@@ -5,17 +5,11 @@ import java.time.Instant;
 import java.util.UUID;
 
 /** What can happen to the nodes of a lab. */
-final class LabFaults {
+record LabFaults(LabHandle lab) {
     private static final long SHORTEST_FLAP_MILLIS = 100;
 
     /** The same time as the TimeoutStopSec of belay-node.service. */
     private static final Duration SHUTDOWN = Duration.ofMinutes(4);
-
-    private final LabHandle lab;
-
-    LabFaults(LabHandle lab) {
-        this.lab = lab;
-    }
 
     /**
      * Cuts a node's power: its links drop first, silently, then everything that runs there gets

@@ -14,7 +14,7 @@ import java.util.stream.IntStream;
  * Machines that join a lab's cluster and leave it, as their operator has them do it. What a machine
  * had on its disks stays in the lab's folder, and its name is not given again.
  */
-final class LabGrowth {
+record LabGrowth(LabHandle lab) {
     private static final Duration READY = Duration.ofSeconds(120);
 
     /** A server is emptied first. */
@@ -24,12 +24,6 @@ final class LabGrowth {
     private static final Duration ANSWERS = Duration.ofSeconds(30);
 
     private static final long LOOK_MILLIS = 500;
-
-    private final LabHandle lab;
-
-    LabGrowth(LabHandle lab) {
-        this.lab = lab;
-    }
 
     /**
      * Has a machine that was not started yet begin the cluster.

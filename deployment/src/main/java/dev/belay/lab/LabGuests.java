@@ -19,16 +19,10 @@ import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
 /** The VMs of a lab: made of the test guest, asked over the client network, seen as processes. */
-final class LabGuests {
+record LabGuests(LabHandle lab) {
     private static final int GUEST_PORT = 9;
     private static final long LOOK_MILLIS = 100;
     private static final long REPORT_SECONDS = 5;
-
-    private final LabHandle lab;
-
-    LabGuests(LabHandle lab) {
-        this.lab = lab;
-    }
 
     List<Qemu> qemus(String vm) {
         return qemus(vm, _ -> true);

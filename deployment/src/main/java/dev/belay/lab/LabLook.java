@@ -13,18 +13,12 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
 /** How the nodes of a lab are doing, and waiting till they do well. */
-final class LabLook {
+record LabLook(LabHandle lab) {
     private static final int LOG_LINES = 15;
     private static final int HOPELESS_STARTS = 3;
     private static final long LOOK_MILLIS = 100;
     private static final Duration WHOLE_LOOK = Duration.ofSeconds(1);
     private static final long REPORT_SECONDS = 5;
-
-    private final LabHandle lab;
-
-    LabLook(LabHandle lab) {
-        this.lab = lab;
-    }
 
     LabStatus status() {
         var state = lab.state();

@@ -3,6 +3,7 @@ package dev.belay.lab;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import dev.belay.lab.LabPlan.Role;
+import io.soabase.recordbuilder.core.RecordBuilder;
 import java.net.URI;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +29,7 @@ import java.util.stream.Stream;
  * @param guests addresses given to VMs, by VM
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
+@RecordBuilder
 record LabState(
         String name,
         int number,
@@ -134,21 +136,11 @@ record LabState(
 
     /** Only these three ever change. */
     private LabState copy(Phase newPhase, List<Node> newNodes, Map<String, String> newGuests) {
-        return new LabState(
-                name,
-                number,
-                newPhase,
-                bound,
-                ownerPid,
-                ownerStarted,
-                memoryMib,
-                program,
-                environment,
-                settings,
-                fence,
-                joining,
-                newNodes,
-                newGuests);
+        return LabStateBuilder.builder(this)
+                .phase(newPhase)
+                .nodes(newNodes)
+                .guests(newGuests)
+                .build();
     }
 
     /** Whether the process that brought the lab up is still there. */

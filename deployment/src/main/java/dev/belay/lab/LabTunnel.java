@@ -8,12 +8,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 
 /** Gives the nodes of a lab keys, and each the others' public halves, before they start. */
-final class LabTunnel {
-    private final LabHandle lab;
-
-    LabTunnel(LabHandle lab) {
-        this.lab = lab;
-    }
+record LabTunnel(LabHandle lab) {
 
     void plan(LabState state) {
         try {

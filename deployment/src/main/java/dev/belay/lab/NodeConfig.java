@@ -4,16 +4,7 @@ import java.nio.file.Path;
 import java.util.stream.Collectors;
 
 /** The file {@code belay.conf} of one node of a lab. */
-final class NodeConfig {
-    private final LabState lab;
-    private final LabState.Node self;
-    private final NodeFiles files;
-
-    NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
-        this.lab = lab;
-        this.self = self;
-        this.files = files;
-    }
+record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
 
     String text() {
         var nodes = lab.joining() ? "" : nodes();

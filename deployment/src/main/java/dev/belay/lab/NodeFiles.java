@@ -24,7 +24,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /** A node's folder in the lab, and how the node is started from it. */
-final class NodeFiles {
+record NodeFiles(Path folder) {
     private static final String SUPERVISOR = "supervise.sh";
     private static final String FENCE_AGENT = "fence.sh";
     private static final String SYSTEMCTL = "systemctl";
@@ -53,12 +53,6 @@ final class NodeFiles {
                     "-XX:+ExitOnOutOfMemoryError",
                     "--enable-native-access=ALL-UNNAMED",
                     "--sun-misc-unsafe-memory-access=allow");
-
-    private final Path folder;
-
-    NodeFiles(Path folder) {
-        this.folder = folder;
-    }
 
     /**
      * The command of a real node: this JVM's own java on the jars beside this class.

@@ -16,16 +16,10 @@ import java.util.function.Predicate;
  * The processes of one node: all that are in its network namespace, whoever started them. QEMUs,
  * leashes and storage daemons outlive the node's JVM, but do not leave that namespace.
  */
-final class NodeProcesses {
+record NodeProcesses(String namespace) {
     private static final Path NAMESPACES = Path.of("/run/netns");
     private static final long PATIENCE_NANOS = 30_000_000_000L;
     private static final int CHEAP_LOOKS = 20;
-
-    private final String namespace;
-
-    NodeProcesses(String namespace) {
-        this.namespace = namespace;
-    }
 
     /**
      * A process.

@@ -139,36 +139,6 @@ public record ClusterView(
             lacks = Map.copyOf(lacks);
         }
 
-        /** Nothing is known that it lacks. */
-        public ServerView(
-                ServerName name,
-                Incarnation incarnation,
-                boolean live,
-                boolean reachable,
-                boolean doubted,
-                boolean quarantined,
-                boolean frozen,
-                int freeMiB,
-                int memoryMiB,
-                Optional<ServerState.Maintenance> maintenance,
-                Optional<Qemu> qemu,
-                List<Component> components) {
-            this(
-                    name,
-                    incarnation,
-                    live,
-                    reachable,
-                    doubted,
-                    quarantined,
-                    frozen,
-                    freeMiB,
-                    memoryMiB,
-                    maintenance,
-                    qemu,
-                    components,
-                    Map.of());
-        }
-
         /** Nothing is known of its parts. */
         public ServerView(
                 ServerName name,
@@ -194,7 +164,8 @@ public record ClusterView(
                     memoryMiB,
                     maintenance,
                     qemu,
-                    List.of());
+                    List.of(),
+                    Map.of());
         }
 
         /** Reachable, not fenced and not in doubt: it can be given work. */
@@ -239,20 +210,12 @@ public record ClusterView(
 
         /** Gives this server as if it answered, and nothing were on it. */
         public ServerView back() {
-            return new ServerView(
-                    name,
-                    incarnation,
-                    true,
-                    true,
-                    false,
-                    quarantined,
-                    false,
-                    memoryMiB,
-                    memoryMiB,
-                    maintenance,
-                    qemu,
-                    components,
-                    lacks);
+            return with().live(true)
+                    .reachable(true)
+                    .doubted(false)
+                    .frozen(false)
+                    .freeMiB(memoryMiB)
+                    .build();
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.qemu.host;
 
+import io.soabase.recordbuilder.core.RecordBuilder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -24,6 +25,7 @@ import java.time.Duration;
  * @param patience how long a start may wait for any one program
  * @param pairs how VMs in lockstep run
  */
+@RecordBuilder
 public record QemuSettings(
         Path system,
         Path storageDaemon,
@@ -50,60 +52,15 @@ public record QemuSettings(
 
     /** The same, but for a QEMU that lies elsewhere; its programs have the same names there. */
     public QemuSettings withProgramsIn(Path folder) {
-        return new QemuSettings(
-                folder.resolve(system.getFileName()),
-                folder.resolve(storageDaemon.getFileName()),
-                folder.resolve(img.getFileName()),
-                leash,
-                accel,
-                machine,
-                cpu,
-                runDir,
-                disksDir,
-                serverName,
-                nbdAddress,
-                lifelinePort,
-                killBudget,
-                patience,
-                pairs);
+        return QemuSettingsBuilder.builder(this)
+                .system(folder.resolve(system.getFileName()))
+                .storageDaemon(folder.resolve(storageDaemon.getFileName()))
+                .img(folder.resolve(img.getFileName()))
+                .build();
     }
 
     public UefiFiles uefi() {
         return new UefiFiles(system);
-    }
-
-    /** With the usual settings for lockstep. */
-    public QemuSettings(
-            Path system,
-            Path storageDaemon,
-            Path img,
-            Path leash,
-            String accel,
-            String machine,
-            String cpu,
-            Path runDir,
-            Path disksDir,
-            String serverName,
-            String nbdAddress,
-            int lifelinePort,
-            Duration killBudget,
-            Duration patience) {
-        this(
-                system,
-                storageDaemon,
-                img,
-                leash,
-                accel,
-                machine,
-                cpu,
-                runDir,
-                disksDir,
-                serverName,
-                nbdAddress,
-                lifelinePort,
-                killBudget,
-                patience,
-                PairSettings.DEFAULT);
     }
 
     /** The configured program, or the one of that name on the PATH when none is configured. */

@@ -8,12 +8,11 @@ import dev.belay.decision.Remains;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
 import dev.belay.qemu.disk.LegMarks.Mark;
-import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.TestSettings;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
@@ -56,22 +55,12 @@ class EarlierLegsTest {
     /** Whose programs do nothing, and succeed. */
     static QemuSettings settings(Path dir) {
         var program = Path.of("/bin/true");
-        return new QemuSettings(
-                program,
-                program,
-                program,
-                program,
-                "tcg",
-                "pc",
-                "",
-                dir.resolve("run"),
-                dir.resolve("data"),
-                "alpha",
-                "127.0.0.1",
-                0,
-                Duration.ofMillis(250),
-                Duration.ofSeconds(30),
-                PairSettings.DEFAULT);
+        return TestSettings.in(dir)
+                .system(program)
+                .storageDaemon(program)
+                .img(program)
+                .leash(program)
+                .build();
     }
 
     private void makeWay() throws IOException {

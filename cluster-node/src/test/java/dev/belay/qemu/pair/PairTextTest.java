@@ -19,6 +19,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.qemu.SpecCheck;
 import dev.belay.qemu.disk.LegFiles;
+import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.Manifest;
 import dev.belay.qemu.replica.QemuCommand;
@@ -66,7 +67,8 @@ class PairTextTest {
                 "10.0.0.2",
                 0,
                 Duration.ofMillis(250),
-                QemuSettings.DEFAULT_PATIENCE);
+                QemuSettings.DEFAULT_PATIENCE,
+                PairSettings.DEFAULT);
     }
 
     private static VmSpec spec(DiskSpec... disks) {

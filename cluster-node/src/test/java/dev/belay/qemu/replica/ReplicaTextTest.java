@@ -19,8 +19,10 @@ import dev.belay.qemu.Installation;
 import dev.belay.qemu.QemuHypervisor;
 import dev.belay.qemu.SpecCheck;
 import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
+import dev.belay.qemu.host.TestSettings;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.replica.Manifest.Leashed;
 import java.io.IOException;
@@ -61,7 +63,8 @@ class ReplicaTextTest {
                     "127.0.0.1",
                     0,
                     Duration.ofMillis(250),
-                    QemuSettings.DEFAULT_PATIENCE);
+                    QemuSettings.DEFAULT_PATIENCE,
+                    PairSettings.DEFAULT);
 
     private static VmSpec spec(Optional<KernelBoot> boot) {
         return VmSpec.of(RIGHT.vm(), 512)
@@ -284,21 +287,15 @@ class ReplicaTextTest {
     @Test
     void aMissingInstallationIsToldInSentences() {
         var nowhere =
-                new QemuSettings(
-                        Path.of("/nowhere/qemu"),
-                        Path.of("/nowhere/qsd"),
-                        Path.of("/nowhere/img"),
-                        Path.of("/nowhere/leash"),
-                        "tcg",
-                        "pc",
-                        "",
-                        dir,
-                        dir,
-                        "alpha",
-                        "127.0.0.1",
-                        0,
-                        Duration.ofMillis(250),
-                        QemuSettings.DEFAULT_PATIENCE);
+                TestSettings.in(dir)
+                        .system(Path.of("/nowhere/qemu"))
+                        .storageDaemon(Path.of("/nowhere/qsd"))
+                        .img(Path.of("/nowhere/img"))
+                        .leash(Path.of("/nowhere/leash"))
+                        .runDir(dir)
+                        .disksDir(dir)
+                        .patience(QemuSettings.DEFAULT_PATIENCE)
+                        .build();
         try (var hypervisor = new QemuHypervisor(nowhere)) {
             assertThat(hypervisor.ports().look().problems())
                     .anyMatch(problem -> problem.contains("/nowhere/qemu. Install QEMU 11.1"))

@@ -55,6 +55,7 @@ import dev.belay.model.RunRight;
 import dev.belay.model.VmSpec;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -90,7 +91,8 @@ class SickServerTest {
                 server.memoryMiB(),
                 server.maintenance(),
                 server.qemu(),
-                List.of(parts));
+                List.of(parts),
+                Map.of());
     }
 
     private static VmState hear(VmState state, Context now, VmInput input) {

@@ -1,0 +1,27 @@
+package dev.belay.qemu.host;
+
+import java.nio.file.Path;
+import java.time.Duration;
+
+/** Settings for tests, with all paths below one directory. The programs do not exist. */
+public final class TestSettings {
+    private TestSettings() {}
+
+    public static QemuSettingsBuilder in(Path dir) {
+        return QemuSettingsBuilder.builder()
+                .system(dir.resolve("qemu"))
+                .storageDaemon(dir.resolve("qsd"))
+                .img(dir.resolve("img"))
+                .leash(dir.resolve("leash"))
+                .accel("tcg")
+                .machine("pc")
+                .cpu("")
+                .runDir(dir.resolve("run"))
+                .disksDir(dir.resolve("data"))
+                .serverName("alpha")
+                .nbdAddress("127.0.0.1")
+                .killBudget(Duration.ofMillis(250))
+                .patience(Duration.ofSeconds(30))
+                .pairs(PairSettings.DEFAULT);
+    }
+}
