@@ -15,7 +15,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
 /** Where the launcher enters: {@code belay <command> …}. */
-@Command(name = "belay")
+@Command(name = "belay", mixinStandardHelpOptions = true)
 public final class Main {
     private Main() {}
 
@@ -31,14 +31,16 @@ public final class Main {
                     versioned(new CommandLine(new NodeCommand()).setCommandName("belay node"))
                             .execute(Arrays.copyOfRange(words, 1, words.length)));
         }
-        System.exit(LabCommand.plainErrors(line(words)).execute(LabCommand.inOrder(words)));
+        System.exit(
+                CliCommands.plainErrors(LabCommand.plainErrors(line(words)))
+                        .execute(LabCommand.inOrder(words)));
     }
 
     /** The command line for these words; without any, the one with all commands. */
     static CommandLine line(String... words) {
         var line = new CommandLine(new Main()).setCaseInsensitiveEnumValuesAllowed(true);
         commands(words).forEach(line::addSubcommand);
-        return versioned(CliCommands.configure(line));
+        return versioned(line);
     }
 
     /**

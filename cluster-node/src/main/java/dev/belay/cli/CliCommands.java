@@ -27,10 +27,10 @@ public final class CliCommands {
         return all(name -> Optional.ofNullable(System.getenv(name)));
     }
 
-    /** Gives the commands that the line has by now {@code --help} and short usage errors. */
-    public static CommandLine configure(CommandLine line) {
-        line.getCommandSpec().mixinStandardHelpOptions(true);
-        line.getSubcommands().values().forEach(CliCommands::configure);
+    /**
+     * Lets a command line, with the commands that it has by now, say in few words what is wrong.
+     */
+    public static CommandLine plainErrors(CommandLine line) {
         return line.setParameterExceptionHandler(new UsageErrorHandler());
     }
 

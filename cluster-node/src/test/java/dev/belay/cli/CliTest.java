@@ -947,7 +947,7 @@ class CliTest {
         CliCommands.all(name -> Optional.ofNullable(variables.get(name)))
                 .forEach(line::addSubcommand);
         line.setOut(new PrintWriter(to)).setErr(new PrintWriter(err));
-        return CliCommands.configure(line).execute(words);
+        return CliCommands.plainErrors(line).execute(words);
     }
 
     private String out() {

@@ -20,6 +20,7 @@ final class FaultCommands {
 
     @Command(
             name = "kill",
+            mixinStandardHelpOptions = true,
             description = {
                 "Cut a node's power: silently drop its links, then kill all its processes.",
                 "Its disks are kept. Use `belay lab start` to power it on again."
@@ -46,6 +47,7 @@ final class FaultCommands {
 
     @Command(
             name = "shutdown",
+            mixinStandardHelpOptions = true,
             description = {
                 "Shut down a node gracefully, after migrating or shutting down its VMs.",
                 "Waits until the node is off. Use `belay lab start` to power it on again."
@@ -61,6 +63,7 @@ final class FaultCommands {
 
     @Command(
             name = "crash",
+            mixinStandardHelpOptions = true,
             description = {
                 "Kill a node's JVM. A supervisor restarts it immediately, as systemd would.",
                 "If the node's lease expires first, its VMs pause until it is back."
@@ -80,7 +83,10 @@ final class FaultCommands {
         }
     }
 
-    @Command(name = "pause", description = "Pause all processes on a node (SIGSTOP).")
+    @Command(
+            name = "pause",
+            mixinStandardHelpOptions = true,
+            description = "Pause all processes on a node (SIGSTOP).")
     static final class Pause extends OnNode {
 
         @Override
@@ -90,7 +96,10 @@ final class FaultCommands {
         }
     }
 
-    @Command(name = "resume", description = "Resume a paused node (SIGCONT).")
+    @Command(
+            name = "resume",
+            mixinStandardHelpOptions = true,
+            description = "Resume a paused node (SIGCONT).")
     static final class Resume extends OnNode {
 
         @Override
@@ -102,6 +111,7 @@ final class FaultCommands {
 
     @Command(
             name = "cut",
+            mixinStandardHelpOptions = true,
             description = {
                 "Silently drop a node's cluster traffic.",
                 "The node's API and VMs remain reachable on the client network."
@@ -160,7 +170,10 @@ final class FaultCommands {
         }
     }
 
-    @Command(name = "heal", description = "Restore a node's cluster link, undoing all cuts.")
+    @Command(
+            name = "heal",
+            mixinStandardHelpOptions = true,
+            description = "Restore a node's cluster link, undoing all cuts.")
     static final class Heal extends OnNode {
 
         @Override
@@ -173,6 +186,7 @@ final class FaultCommands {
 
     @Command(
             name = "flap",
+            mixinStandardHelpOptions = true,
             description = {
                 "Repeatedly cut and restore a node's cluster link.",
                 "Waits until the time is up and leaves the link working."
@@ -207,6 +221,7 @@ final class FaultCommands {
 
     @Command(
             name = "clock",
+            mixinStandardHelpOptions = true,
             description = {
                 "Shift a node's wall clock. Monotonic clocks are unaffected.",
                 "The lab must have been started with --fake-clock."

@@ -11,6 +11,7 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "vm",
+        mixinStandardHelpOptions = true,
         description = {
             "Create a test VM and wait until it responds.",
             "The guest echoes lines on TCP port 7.",

@@ -56,7 +56,8 @@ public final class AccountCommands {
             description = {
                 "Manage user accounts and their roles.",
                 "Once an account exists, everyone except root on the server must log in."
-            })
+            },
+            mixinStandardHelpOptions = true)
     public static final class UserCommand extends ApiCommand {
 
         public UserCommand(Environment environment) {
@@ -67,7 +68,8 @@ public final class AccountCommands {
                 description = {
                     "Invite a user, and print the command they run to set a password.",
                     "The invitation code is single-use and valid for 24 hours. Until it is used, you can run this command again for a new code."
-                })
+                },
+                mixinStandardHelpOptions = true)
         int add(
                 @Parameters(paramLabel = "<name>", description = "User name") String name,
                 @Mixin Rights rights) {
@@ -94,7 +96,9 @@ public final class AccountCommands {
             return "https".equals(api.getScheme()) ? api.getRawAuthority() : api.toString();
         }
 
-        @Command(description = "List users and their login sessions.")
+        @Command(
+                description = "List users and their login sessions.",
+                mixinStandardHelpOptions = true)
         int list() {
             return target.run(session -> {
                 var answer = session.client().get("/users");
@@ -126,7 +130,9 @@ public final class AccountCommands {
             }
         }
 
-        @Command(description = "Remove a user and end their sessions immediately.")
+        @Command(
+                description = "Remove a user and end their sessions immediately.",
+                mixinStandardHelpOptions = true)
         int remove(@Parameters(paramLabel = "<name>", description = "User name") String name) {
             return AccountCommands.remove(target, "/users/", name);
         }
@@ -134,7 +140,8 @@ public final class AccountCommands {
 
     @Command(
             name = "token",
-            description = "Manage API tokens, each with a role and an expiration time.")
+            description = "Manage API tokens, each with a role and an expiration time.",
+            mixinStandardHelpOptions = true)
     public static final class TokenCommand extends ApiCommand {
 
         @Spec
@@ -149,7 +156,8 @@ public final class AccountCommands {
                 description = {
                     "Create an API token. The token is shown only once.",
                     "Send it as 'Authorization: Bearer <token>', or pass it to belay with --token-file."
-                })
+                },
+                mixinStandardHelpOptions = true)
         int create(
                 @Parameters(
                                 paramLabel = "<name>",
@@ -170,7 +178,9 @@ public final class AccountCommands {
             });
         }
 
-        @Command(description = "List API tokens, without their secrets.")
+        @Command(
+                description = "List API tokens, without their secrets.",
+                mixinStandardHelpOptions = true)
         int list() {
             return target.run(session -> {
                 var answer = session.client().get("/tokens");
@@ -178,7 +188,7 @@ public final class AccountCommands {
             });
         }
 
-        @Command(description = "Revoke an API token immediately.")
+        @Command(description = "Revoke an API token immediately.", mixinStandardHelpOptions = true)
         int remove(@Parameters(paramLabel = "<name>", description = "Token name") String name) {
             return AccountCommands.remove(target, "/tokens/", name);
         }

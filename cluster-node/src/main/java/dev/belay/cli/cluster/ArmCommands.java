@@ -21,7 +21,8 @@ public final class ArmCommands {
     @Command(
             name = "disarm",
             description =
-                    "Suspend automatic failover. Until the time expires, no server is fenced and no VM is restarted on another server.")
+                    "Suspend automatic failover. Until the time expires, no server is fenced and no VM is restarted on another server.",
+            mixinStandardHelpOptions = true)
     public static final class Disarm extends ApiCommand implements Callable<Integer> {
 
         @Spec
@@ -63,7 +64,8 @@ public final class ArmCommands {
 
     @Command(
             name = "arm",
-            description = "Resume automatic failover before the disarm period expires.")
+            description = "Resume automatic failover before the disarm period expires.",
+            mixinStandardHelpOptions = true)
     public static final class Arm extends ApiCommand implements Callable<Integer> {
 
         public Arm(Environment environment) {

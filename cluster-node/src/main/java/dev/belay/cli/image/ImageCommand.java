@@ -16,7 +16,8 @@ import picocli.CommandLine.Parameters;
 /** {@code belay image …}. */
 @Command(
         name = "image",
-        description = "Manage disk images and ISOs, which are replicated to all servers.")
+        description = "Manage disk images and ISOs, which are replicated to all servers.",
+        mixinStandardHelpOptions = true)
 public final class ImageCommand extends ApiCommand {
     private static final String NAME = "Image name";
 
@@ -28,7 +29,8 @@ public final class ImageCommand extends ApiCommand {
             description = {
                 "Import a disk image or ISO and replicate it to all servers.",
                 "Disk images (qcow2, raw, VMDK, VHDX, VHD, VDI and others) are converted to qcow2. ISOs are stored unchanged. To use an image, set 'image: <name>' in a VM specification. Ctrl-C cancels the import and leaves nothing behind."
-            })
+            },
+            mixinStandardHelpOptions = true)
     int add(
             @Parameters(
                             paramLabel = "<file>",
@@ -65,7 +67,9 @@ public final class ImageCommand extends ApiCommand {
                 .replaceAll("^[._-]+", "");
     }
 
-    @Command(description = "List images, the servers that store them and the VMs that use them.")
+    @Command(
+            description = "List images, the servers that store them and the VMs that use them.",
+            mixinStandardHelpOptions = true)
     int list() {
         return target.run(session -> {
             var answer = session.client().get("/images");
@@ -101,7 +105,9 @@ public final class ImageCommand extends ApiCommand {
                                 lack.path("why").asText()));
     }
 
-    @Command(description = "Remove an image from all servers. Fails if a VM uses it.")
+    @Command(
+            description = "Remove an image from all servers. Fails if a VM uses it.",
+            mixinStandardHelpOptions = true)
     int remove(@Parameters(paramLabel = "<name>", description = NAME) String name) {
         return target.run(session -> {
             var answer = session.client().change("DELETE", ApiPaths.image(name));

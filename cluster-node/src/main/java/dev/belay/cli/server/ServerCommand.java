@@ -19,14 +19,17 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code belay server …}. */
-@Command(name = "server", description = "Manage the cluster's servers and witnesses.")
+@Command(
+        name = "server",
+        description = "Manage the cluster's servers and witnesses.",
+        mixinStandardHelpOptions = true)
 public final class ServerCommand extends ApiCommand {
 
     public ServerCommand(Environment environment) {
         super(environment);
     }
 
-    @Command(description = "List all nodes.")
+    @Command(description = "List all nodes.", mixinStandardHelpOptions = true)
     int list() {
         return target.run(session -> {
             var answer = session.client().get("/servers");
@@ -142,7 +145,8 @@ public final class ServerCommand extends ApiCommand {
             description = {
                 "Add a node: print the join command to run on the new machine.",
                 "The join token is single-use and valid for one hour."
-            })
+            },
+            mixinStandardHelpOptions = true)
     int add() {
         return target.run(session -> {
             var answer = session.client().change("POST", "/servers");
@@ -157,7 +161,8 @@ public final class ServerCommand extends ApiCommand {
             description = {
                 "Permanently remove a node from the cluster. Its name cannot be reused.",
                 "Evacuate a server first (belay server maintenance). A failed server must be fenced."
-            })
+            },
+            mixinStandardHelpOptions = true)
     int remove(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
             var answer = session.client().change("DELETE", ApiPaths.server(name));
@@ -167,7 +172,7 @@ public final class ServerCommand extends ApiCommand {
         });
     }
 
-    @Command(description = "Show a node's details.")
+    @Command(description = "Show a node's details.", mixinStandardHelpOptions = true)
     int show(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
             var answer = session.client().get(ApiPaths.server(name));
@@ -189,7 +194,9 @@ public final class ServerCommand extends ApiCommand {
                 : node.<ObjectNode>deepCopy().<ObjectNode>set("components", parts);
     }
 
-    @Command(description = "Release a server from quarantine so that it can receive VMs again.")
+    @Command(
+            description = "Release a server from quarantine so that it can receive VMs again.",
+            mixinStandardHelpOptions = true)
     int release(@Parameters(paramLabel = "<name>", description = "Server name") String name) {
         return target.run(session ->
                 tell(session, session.client().change("POST", ApiPaths.server(name) + "/release")));
@@ -200,7 +207,8 @@ public final class ServerCommand extends ApiCommand {
                 "Put a server in maintenance mode and evacuate it. It receives no VMs until you activate it.",
                 "VMs are live-migrated, unless they have a local disk or no other server can host them.",
                 "VMs that cannot be migrated stay on the server and are listed."
-            })
+            },
+            mixinStandardHelpOptions = true)
     int maintenance(
             @Parameters(paramLabel = "<name>", description = "Server name") String name,
             @Option(
@@ -228,7 +236,8 @@ public final class ServerCommand extends ApiCommand {
     }
 
     @Command(
-            description = "Take a server out of maintenance mode so that it can receive VMs again.")
+            description = "Take a server out of maintenance mode so that it can receive VMs again.",
+            mixinStandardHelpOptions = true)
     int activate(@Parameters(paramLabel = "<name>", description = "Server name") String name) {
         return target.run(session ->
                 tell(
@@ -243,7 +252,8 @@ public final class ServerCommand extends ApiCommand {
                 "Check the machine itself first. If it is still running, its VMs will be stopped there.",
                 "WARNING: If the server is already fenced, Belay relies on your confirmation alone.",
                 "If you are wrong, a lockstep VM may run twice (split brain)."
-            })
+            },
+            mixinStandardHelpOptions = true)
     int confirmOff(
             @Parameters(paramLabel = "<name>", description = "Server name") String name,
             @Option(
@@ -262,7 +272,8 @@ public final class ServerCommand extends ApiCommand {
             description = {
                 "Allow a node that lost its data directory to rejoin with an empty one.",
                 "The node does not count toward quorum until it has caught up, so all other nodes must be up."
-            })
+            },
+            mixinStandardHelpOptions = true)
     int readmit(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
             tell(session, session.client().change("POST", ApiPaths.server(name) + "/readmit"));

@@ -7,14 +7,16 @@ import dev.belay.cli.common.Environment;
 import picocli.CommandLine.Command;
 
 /** {@code belay alert}. */
-@Command(name = "alert", description = "Test alert delivery.")
+@Command(name = "alert", description = "Test alert delivery.", mixinStandardHelpOptions = true)
 public final class AlertCommand extends ApiCommand {
 
     public AlertCommand(Environment environment) {
         super(environment);
     }
 
-    @Command(description = "Send a test alert from the queried node and report the result.")
+    @Command(
+            description = "Send a test alert from the queried node and report the result.",
+            mixinStandardHelpOptions = true)
     int test() {
         return target.run(session -> {
             var answer = session.client().change("POST", "/alerts/test");

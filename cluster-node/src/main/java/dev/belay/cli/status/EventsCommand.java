@@ -20,7 +20,10 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code belay events}: the journal, from any place on. */
-@Command(name = "events", description = "Show or follow cluster events.")
+@Command(
+        name = "events",
+        description = "Show or follow cluster events.",
+        mixinStandardHelpOptions = true)
 public final class EventsCommand extends ApiCommand implements Callable<Integer> {
     private static final String ASKED = "Asked";
     private static final int PAGE = 500;

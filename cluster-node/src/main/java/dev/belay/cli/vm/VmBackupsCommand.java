@@ -10,7 +10,10 @@ import java.time.temporal.ChronoUnit;
 import picocli.CommandLine.Command;
 
 /** {@code belay vm backups}. */
-@Command(name = "backups", description = "List backup schedules and their latest results.")
+@Command(
+        name = "backups",
+        description = "List backup schedules and their latest results.",
+        mixinStandardHelpOptions = true)
 final class VmBackupsCommand extends VmSubcommand {
 
     @Override

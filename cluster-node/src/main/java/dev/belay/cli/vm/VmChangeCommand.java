@@ -20,7 +20,8 @@ import picocli.CommandLine.Spec;
         description = {
             "Change a VM's settings, or replace its whole specification.",
             "Changes that are visible to the guest require a stopped VM. Mirrored disks keep their data. If you remove one, its files are kept."
-        })
+        },
+        mixinStandardHelpOptions = true)
 final class VmChangeCommand extends VmSubcommand {
 
     @Spec

@@ -38,7 +38,8 @@ import picocli.CommandLine.TypeConversionException;
             VmScreenCommand.class,
             VmScreenshotCommand.class,
             VmTerminalCommand.class
-        })
+        },
+        mixinStandardHelpOptions = true)
 public final class VmCommand extends ApiCommand {
     private static final String NAME = "VM name";
     private static final String DRIVE =
@@ -111,7 +112,8 @@ public final class VmCommand extends ApiCommand {
                 "    - {bridge: br0}",
                 "",
                 "Disk kinds: mirrored, shared, ephemeral, local."
-            })
+            },
+            mixinStandardHelpOptions = true)
     int create(
             @ArgGroup(multiplicity = "1") SpecFile source,
             @Option(names = "--no-start", description = "Do not start the VM") boolean noStart,
@@ -180,7 +182,7 @@ public final class VmCommand extends ApiCommand {
                 answer);
     }
 
-    @Command(description = "List all VMs.")
+    @Command(description = "List all VMs.", mixinStandardHelpOptions = true)
     int list() {
         return target.run(session -> {
             var answer = session.client().get("/vms");
@@ -188,7 +190,7 @@ public final class VmCommand extends ApiCommand {
         });
     }
 
-    @Command(description = "Show a VM's details.")
+    @Command(description = "Show a VM's details.", mixinStandardHelpOptions = true)
     int show(@Parameters(paramLabel = "<name>", description = NAME) String name) {
         return target.run(session -> {
             var answer = session.client().get(ApiPaths.vm(name));
@@ -198,7 +200,7 @@ public final class VmCommand extends ApiCommand {
         });
     }
 
-    @Command(description = "Start a VM.")
+    @Command(description = "Start a VM.", mixinStandardHelpOptions = true)
     int start(@Mixin VmSelection which, @Mixin WaitOptions waiting) {
         return target.run(session ->
                 which.each(
@@ -210,7 +212,7 @@ public final class VmCommand extends ApiCommand {
                                         waiting.until(VmStatus.RUNS, session, name, answer))));
     }
 
-    @Command(description = "Shut down a VM.")
+    @Command(description = "Shut down a VM.", mixinStandardHelpOptions = true)
     int stop(
             @Mixin VmSelection which,
             @Option(
@@ -229,7 +231,7 @@ public final class VmCommand extends ApiCommand {
                                         session, waiting.untilStopped(session, name, answer))));
     }
 
-    @Command(description = "Shut down a VM and start it again.")
+    @Command(description = "Shut down a VM and start it again.", mixinStandardHelpOptions = true)
     int reboot(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Option(names = "--kill", description = "Hard reset, without a guest shutdown")
@@ -246,7 +248,8 @@ public final class VmCommand extends ApiCommand {
             description = {
                 "Change a VM's protection level without interrupting the guest or its connections.",
                 "restart: the VM restarts on another server if its server fails.%nsystem: the VM runs in lockstep on two servers and keeps running if one fails.%nAt level system, IPv6 and VLAN-tagged traffic is dropped, because lockstep compares only IPv4. Set net.ipv4.tcp_syncookies=2 in the guest so that connections opened just before a failover also survive the next one. On outbound connections, the first data waits for a checkpoint. If a failover comes first, the guest must reconnect."
-            })
+            },
+            mixinStandardHelpOptions = true)
     int protect(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Option(
@@ -267,7 +270,8 @@ public final class VmCommand extends ApiCommand {
 
     @Command(
             description =
-                    "Switch a VM at level system over to its secondary and stop the old primary.")
+                    "Switch a VM at level system over to its secondary and stop the old primary.",
+            mixinStandardHelpOptions = true)
     int switchover(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Mixin WaitOptions waiting) {
@@ -284,7 +288,8 @@ public final class VmCommand extends ApiCommand {
             description = {
                 "Live-migrate a VM to another server. Connections stay open.",
                 "A VM with mirrored disks drops its mirror first and gets a new one afterward."
-            })
+            },
+            mixinStandardHelpOptions = true)
     int move(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Parameters(paramLabel = "<server>", description = "Target server") String server,
@@ -312,7 +317,8 @@ public final class VmCommand extends ApiCommand {
             description = {
                 "Insert an ISO into a CD drive of a running or stopped VM.",
                 "Any ISO already in the drive is ejected by force, so unmount it in the guest first."
-            })
+            },
+            mixinStandardHelpOptions = true)
     int insert(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Parameters(paramLabel = "<drive>", description = DRIVE) String drive,
@@ -333,7 +339,8 @@ public final class VmCommand extends ApiCommand {
             description = {
                 "Eject the ISO from a CD drive of a running or stopped VM.",
                 "The ISO is ejected by force, so unmount it in the guest first."
-            })
+            },
+            mixinStandardHelpOptions = true)
     int eject(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Parameters(paramLabel = "<drive>", description = DRIVE) String drive) {
@@ -353,7 +360,8 @@ public final class VmCommand extends ApiCommand {
             description = {
                 "Delete a stopped VM. Its disks are kept.",
                 "Use 'belay vm disks' to list or remove its mirrored disks, or 'belay vm create --with-old-disks' to reuse them."
-            })
+            },
+            mixinStandardHelpOptions = true)
     int delete(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Option(names = "--force", description = "Power off the VM first if it is running")
@@ -388,7 +396,8 @@ public final class VmCommand extends ApiCommand {
             description = {
                 "Show a VM's recent serial console output, from the server it last ran on.",
                 "For an interactive session, use belay vm terminal."
-            })
+            },
+            mixinStandardHelpOptions = true)
     int logs(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Option(
@@ -404,7 +413,9 @@ public final class VmCommand extends ApiCommand {
                         session.client().text(ApiPaths.vm(name) + "/console?lines=" + lines)));
     }
 
-    @Command(description = "Show a timeline of each of a VM's failovers.")
+    @Command(
+            description = "Show a timeline of each of a VM's failovers.",
+            mixinStandardHelpOptions = true)
     int failovers(@Parameters(paramLabel = "<name>", description = NAME) String name) {
         return target.run(session -> {
             var answer = session.client().get(ApiPaths.vm(name) + "/failovers");

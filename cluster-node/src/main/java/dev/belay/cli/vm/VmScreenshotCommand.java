@@ -9,7 +9,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
 /** {@code belay vm screenshot}. */
-@Command(name = "screenshot", description = "Save a screenshot of a VM.")
+@Command(
+        name = "screenshot",
+        description = "Save a screenshot of a VM.",
+        mixinStandardHelpOptions = true)
 final class VmScreenshotCommand extends VmSubcommand {
 
     @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
