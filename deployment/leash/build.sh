@@ -7,13 +7,13 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 
 main() {
   local key place
-  key=$(cat "$here/leash.c" "$here/build.sh" | sha256sum | cut -c 1-12)
+  key=$(cat "$here"/*.[ch] "$here/build.sh" | sha256sum | cut -c 1-12)
   place=$belay_cache/leash-$key
   if [ ! -x "$place/belay-leash" ]; then
     "$here/../setup/packages.sh"
     staging
     quietly "compiling the watchdog" "$belay_cache/leash.log" \
-      gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -o "$belay_staging/belay-leash" "$here/leash.c"
+      gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -pthread -o "$belay_staging/belay-leash" "$here"/*.c
     chmod 755 "$belay_staging"
     publish "$belay_staging" "$place"
   fi

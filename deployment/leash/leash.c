@@ -14,6 +14,8 @@
 // README.md beside this file tells the commands and the status file.
 
 #define _GNU_SOURCE
+#include "confine.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -43,13 +45,14 @@ enum { CLIENTS = 16, LINE = 128, MOST_FILES = 1024 };
 
 static const char usage[] =
     "usage: belay-leash --socket PATH --status PATH --deadline BOOTTIME_NS [--kill-budget MS] [--log PATH]\n"
-    "                   [--lifeline ADDRESS:PORT] [--also-kill-group] -- PROGRAM [ARGUMENT...]\n"
+    "                   [--lifeline ADDRESS:PORT] [--also-kill-group] [--confine GRANTS] -- PROGRAM [ARGUMENT...]\n"
+    "       belay-leash --confine GRANTS -- PROGRAM [ARGUMENT...]     (in the foreground, without a deadline)\n"
     "       belay-leash --tell SOCKET COMMAND...     (status, extend NS, wake NS, pause, pausable,\n"
     "                                                 killable, hurry, arm NS, disarm, kill, expire)\n"
     "       belay-leash --now                        (prints CLOCK_BOOTTIME in ns)\n";
 
 // What the command line asked for.
-static const char *socket_path, *status_path, *log_path = "/dev/null", *lifeline_address;
+static const char *socket_path, *status_path, *log_path = "/dev/null", *lifeline_address, *grants_path;
 static int64_t kill_budget = 100 * 1000000LL;
 static bool kill_group;
 
@@ -215,8 +218,6 @@ static void report_error(int pipe, int error) {
 }
 
 static void become_child(pid_t leash, int report, char **program) {
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != leash) _exit(127); // the leash died before the line above could matter
     setsid(); // a group of its own to kill, and its own share of the processor
     // Whatever weight the manager gave itself is not for guests.
     sched_setscheduler(0, SCHED_OTHER, &(struct sched_param){0});
@@ -226,8 +227,11 @@ static void become_child(pid_t leash, int report, char **program) {
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     for (int s = 1; s < 32; s++) signal(s, SIG_DFL);
-    execvp(program[0], program);
-    report_error(report, errno);
+    const char *path = grants_path ? confine(grants_path, program[0]) : program[0];
+    prctl(PR_SET_PDEATHSIG, SIGKILL); // only now: changing the user clears it
+    if (getppid() != leash) _exit(127); // the leash died before the line above could matter
+    if (path) execvp(path, program);
+    report_error(report, path ? errno : EPERM);
     _exit(127);
 }
 
@@ -560,6 +564,13 @@ static int start(char **program) {
     return 0;
 }
 
+static int run_confined(char **program) {
+    const char *path = confine(grants_path, program[0]);
+    if (!path) return 1;
+    execvp(path, program);
+    fail("cannot run %s as an unprivileged user: %s", program[0], strerror(errno));
+}
+
 static int tell(const char *path, char **words) {
     char line[LINE] = "", reply[2 * LINE];
     for (; *words; words++) {
@@ -584,13 +595,14 @@ static char *value(char ***word) {
 }
 
 int main(int count, char **word) {
-    (void)count;
+    if (count == 2 && !strcmp(*word, BROKER_NAME)) return run_broker(word[1]);
     for (word++; *word && strcmp(*word, "--"); word++) {
         int64_t ms;
         if (!strcmp(*word, "--socket")) socket_path = value(&word);
         else if (!strcmp(*word, "--status")) status_path = value(&word);
         else if (!strcmp(*word, "--log")) log_path = value(&word);
         else if (!strcmp(*word, "--lifeline")) lifeline_address = value(&word);
+        else if (!strcmp(*word, "--confine")) grants_path = value(&word);
         else if (!strcmp(*word, "--also-kill-group")) kill_group = true;
         else if (!strcmp(*word, "--deadline")) {
             if (!parse_time(value(&word), &deadline)) fail("%s must be a time in ns", "--deadline");
@@ -603,6 +615,7 @@ int main(int count, char **word) {
         } else if (!strcmp(*word, "--now")) return printf("%lld\n", (long long)now()) < 0;
         else return fputs(usage, stderr), 1;
     }
+    if (*word && word[1] && grants_path && !socket_path && !status_path && !deadline) return run_confined(word + 1);
     if (!*word || !word[1] || !socket_path || !status_path || !deadline) return fputs(usage, stderr), 1;
     if (strlen(status_path) > 400) fail("the status path is longer than 400 bytes: %s", status_path);
     if (now() >= deadline - kill_budget) fail("the deadline is over: %lld", (long long)deadline);

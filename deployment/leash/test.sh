@@ -335,7 +335,44 @@ its_messages_do_not_wait() {
   tell kill >"$lab/answer"
 }
 
-for promise in its_messages_do_not_wait the_deadline_kills what_may_be_paused_is_paused whoever_lets_it_go_on_is_overruled \
+a_confined_child_obeys_too() {
+  local flags=(--confine /dev/null) broker
+  what_may_be_paused_is_paused
+  a_paused_one_dies_with_its_leash
+  hold 60000 sleep 600
+  check "it is not root" not grep -q '^Uid:.0' "/proc/$(value child)/status"
+  broker=$(grep -ls "^PPid:.$(value child)$" /proc/[0-9]*/status | cut -d / -f 3) || true
+  check "it has a broker" lives "$broker"
+  kill -KILL "$(value leash)"
+  check "it dies with its watchdog" soon ended
+  check "its broker exits" soon not lives "$broker"
+}
+
+confined() { "$leash" --confine "$lab/grants" -- perl -MSocket -e "$1" "$lab/file"; } # <Perl>
+denied() { confined "$1 and exit 1; exit !(\$! == 1 || \$! == 13)"; }                # <Perl>: EPERM or EACCES
+
+# shellcheck disable=SC2016 # Perl's variables
+confinement_allows_only_what_is_granted() {
+  local listen='socket(L, PF_INET, SOCK_STREAM, 0) && bind(L, sockaddr_in(0, INADDR_LOOPBACK)) && listen(L, 1) or die;
+    socket(C, PF_INET, SOCK_STREAM, 0) or die;'
+  echo text >"$lab/file"
+  printf 'test read %s\0' "$lab/file" >"$lab/grants"
+  check "a granted file can be read" confined 'open(F, "<", $ARGV[0]) && <F> eq "text\n" or die'
+  check "it cannot be written" denied 'open(F, ">>", $ARGV[0])'
+  check "it cannot be truncated" denied 'sysopen(F, $ARGV[0], 01000)'
+  check "a longer path is not granted" denied 'open(F, "<", "$ARGV[0]/../grants")'
+  check "no new process" denied 'defined fork'
+  check "no UDP" denied 'socket(U, PF_INET, SOCK_DGRAM, 0)'
+  check "no connection" denied "$listen connect(C, getsockname(L))"
+  check "no TCP Fast Open" denied "$listen send(C, 1, 0x20000000, getsockname(L))"
+  check "no well-known port" denied "$listen bind(C, sockaddr_in(999, INADDR_LOOPBACK))"
+  check "the parent-death signal stays" denied 'syscall(157, 1, 0) == 0'
+  check "without KILL, it refuses and says so" grep -q 'missing capabilities: KILL$' \
+    <(setpriv --bounding-set=-kill "$leash" --confine /dev/null -- true 2>&1)
+}
+
+for promise in a_confined_child_obeys_too confinement_allows_only_what_is_granted \
+  its_messages_do_not_wait the_deadline_kills what_may_be_paused_is_paused whoever_lets_it_go_on_is_overruled \
   a_starved_one_is_paused_and_not_killed \
   a_paused_one_dies_with_its_leash it_can_be_paused_long_before_its_deadline what_may_not_be_paused_any_more_is_killed extending_keeps_alive \
   extending_too_late_is_refused losing_the_leash_kills commands_end_it the_end_is_recorded disarmed_it_waits status_is_told starting_badly_is_reported \
