@@ -27,6 +27,12 @@ x-server: &server
     - NET_RAW # probes uplinks, and preserves a connection's packets during a takeover
     - SYS_NICE # prioritizes the node over its VMs, so that high load is not mistaken for a failure
     - SYS_PTRACE # sends checkpoint messages without delay, which shortens lockstep pauses by up to 40 ms
+    # Together with SYS_PTRACE, these let the node run QEMU as an unprivileged user and still control it.
+    - DAC_OVERRIDE
+    - KILL
+    - SETGID
+    - SETPCAP
+    - SETUID
   devices:
     - /dev/net/tun
   depends_on:

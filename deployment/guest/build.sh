@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # Makes the test guest, a kernel and an initramfs of a few MB, once for each state of its source, and
-# prints the folder that holds vmlinux and initrd. Both are not compressed: an emulated processor would take
-# a second to unpack them at each boot.
+# prints the directory with vmlinuz and initrd. vmlinux is the same kernel as an ELF file, which existing VMs use.
+# It makes lockstep slow: QEMU copies an ELF kernel into the secondary's memory again at each checkpoint.
+#
+# usage: build.sh [--found]      --found: builds nothing, and may print nothing
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 # shellcheck source-path=SCRIPTDIR source=../setup/lib.sh
@@ -89,6 +91,7 @@ assemble() {
   add_mke2fs "$root"
   mkdir "$belay_staging/guest"
   unpacked "$belay_staging"/kernel/boot/vmlinuz-* >"$belay_staging/guest/vmlinux"
+  cp "$belay_staging"/kernel/boot/vmlinuz-* "$belay_staging/guest/vmlinuz"
   chmod 755 "$belay_staging/guest"
   # The same bytes from the same parts: names in order, no times, no owners.
   find "$root" -exec touch -h -d @0 {} +
@@ -106,6 +109,7 @@ main() {
   key=$(cat "$here/build.sh" "$here/init" "$here/guestd.c" | sha256sum | cut -c 1-12)
   place=$belay_cache/guest-$key
   if [ ! -e "$place/initrd" ]; then
+    [ "${1:-}" != --found ] || return 0
     "$here/../setup/packages.sh"
     lock debian
     if [ ! -e "$place/initrd" ]; then
@@ -117,4 +121,4 @@ main() {
   printf '%s\n' "$place"
 }
 
-main
+main "$@"

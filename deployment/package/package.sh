@@ -105,7 +105,7 @@ copy_parts() {
   cp -a "${qemu%/bin/*}" "$home/qemu"
   name_qemu >"$home/qemu/build"
   cp "$leash" "$home/leash"
-  cp "$guest/vmlinux" "$guest/initrd" "$home/guest/"
+  cp "$guest"/{vmlinux,vmlinuz,initrd} "$home/guest/"
   sed "s|/opt/belay|/usr/lib/belay|g" "$root/deployment/package/vm.yaml" >"$home/guest/vm.yaml"
   cp -r "$root/target/lib" "$home/lib"
   install -m 755 "$root/belay" "$root/deployment/package/make-token" "$home/"

@@ -40,7 +40,7 @@ need_guest() {
   local folder
   if [ -z "${BELAY_GUEST_KERNEL:-}" ] || [ -z "${BELAY_GUEST_INITRD:-}" ]; then
     folder=$("$belay_deployment/guest/build.sh") || exit
-    BELAY_GUEST_KERNEL=$folder/vmlinux
+    BELAY_GUEST_KERNEL=$folder/vmlinuz
     BELAY_GUEST_INITRD=$folder/initrd
   fi
   export BELAY_GUEST_KERNEL BELAY_GUEST_INITRD

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -69,6 +70,9 @@ class DockerTest {
                                 first=$(where)
                                 until_so 'began=$(boot); [ -n "$began" ]'
 
+                                docker exec belay-$first sh -c 'grep -ls "^Uid:.18........" /proc/[0-9]*/status' | wc -l | grep -vx '[01]'
+                                docker exec belay-$first belay doctor | grep 'unprivileged and sandboxed'
+
                                 # What is no configuration does not become one when it is read again.
                                 status=0
                                 docker run --rm -e BELAY_CONFIG=/etc/hostname belay || status=$?
@@ -110,6 +114,29 @@ class DockerTest {
                         "a server was killed",
                         "a server was stopped",
                         "a server was switched off");
+    }
+
+    @Test
+    void withTheCapabilitiesOfTheLastReleaseVmsRunAndDoctorSaysWhatIsMissing() throws IOException {
+        var source = Path.of("../../deployment/docker").toAbsolutePath().normalize();
+        var old = Files.createDirectories(MADE.resolve("old"));
+        Files.copy(source.resolve("belay.conf"), old.resolve("belay.conf"));
+        Files.writeString(
+                old.resolve("compose.yaml"),
+                Files.readString(source.resolve("compose.yaml"))
+                        .replaceAll(" +- (DAC_OVERRIDE|KILL|SET\\w+)\n", ""));
+
+        var shown =
+                Script.run(
+                        "resources/docker-engine.sh",
+                        MADE.resolve("engine").toString(),
+                        WORDS.replace(source.toString(), old.toString())
+                                + "docker exec belay-alpha belay doctor --json || true");
+
+        assertThat(shown)
+                .contains(
+                        "missing capabilities: DAC_OVERRIDE, KILL, SETGID, SETPCAP, SETUID",
+                        "--cap-add");
     }
 
     /** Docker drops what bridges forward, and has a place for the machine's own rules. */

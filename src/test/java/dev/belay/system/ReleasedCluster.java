@@ -67,6 +67,8 @@ abstract class ReleasedCluster {
                     "freeMiB",
                     "qemu",
                     "machine",
+                    "accelerator",
+                    "cpu",
                     "components",
                     "health",
                     "lockstep",

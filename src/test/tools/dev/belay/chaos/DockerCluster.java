@@ -62,7 +62,7 @@ final class DockerCluster implements TestedCluster {
             var json = new ObjectMapper().createObjectNode();
             var address = "10.94.1." + number;
             json.put("name", word).put("level", level).put("memoryMiB", 128);
-            json.put("kernel", "/usr/lib/belay/guest/vmlinux");
+            json.put("kernel", "/usr/lib/belay/guest/vmlinuz");
             json.put("initrd", "/usr/lib/belay/guest/initrd");
             json.put(
                     "commandLine",

@@ -8,7 +8,7 @@ import java.util.Optional;
  * @param version as QEMU tells it, {@code 11.1.3} say
  * @param machine the versioned machine type that a VM gets which starts there
  * @param accelerator what runs a guest's code there, {@code kvm} say
- * @param cpu the model that a guest sees; where that is the server's own, its name too
+ * @param cpu the text of a {@link CpuIdentity}
  * @param unproven why no VM may run in lockstep with it, in a clause; empty: it was seen to do so
  */
 public record Qemu(

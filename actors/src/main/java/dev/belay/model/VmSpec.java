@@ -29,6 +29,9 @@ import java.util.stream.Stream;
  * @param cloudInit what its guest is told at its first start
  * @param secureBoot2023 whether each start adds Microsoft's 2023 certificates if they are missing.
  *     New VMs have them anyway
+ * @param vapic whether it has the option ROM that speeds up 32-bit Windows XP and 2003. With KVM,
+ *     that ROM makes a secondary fault in its memory again after each checkpoint. Empty: the VM
+ *     predates this setting and has the ROM
  */
 @RecordBuilder
 public record VmSpec(
@@ -50,7 +53,8 @@ public record VmSpec(
         Firmware firmware,
         Optional<CloudInit> cloudInit,
         CloudNetwork cloudNetwork,
-        boolean secureBoot2023)
+        boolean secureBoot2023,
+        Optional<Boolean> vapic)
         implements VmSpecBuilder.With {
     public VmSpec {
         disks = List.copyOf(disks);
@@ -79,7 +83,8 @@ public record VmSpec(
                 Firmware.BIOS,
                 Optional.empty(),
                 CloudNetwork.NONE,
-                false);
+                false,
+                Optional.empty());
     }
 
     /**
@@ -100,6 +105,15 @@ public record VmSpec(
     /** Whether the VM has a disk of which each of its servers has a copy of its own. */
     public boolean isMirrored() {
         return disks.stream().anyMatch(disk -> disk.kind() == DiskKind.MIRRORED);
+    }
+
+    public boolean hasVapic() {
+        return vapic.orElse(true);
+    }
+
+    /** Takes an existing VM's {@link #vapic}, unless this specification asks for the opposite. */
+    public VmSpec withDefaultVapicOf(VmSpec vm) {
+        return withVapic(vapic.filter(wanted -> wanted != vm.hasVapic()).or(vm::vapic));
     }
 
     public boolean hasScreen() {

@@ -60,7 +60,7 @@ final class KnownKeys {
         all(SettingType.oneOf("3", "5", "0"), "cluster.voters");
         all(new Mebibytes(), "server.memory-mib");
         all(new WholeNumber(0, Integer.MAX_VALUE), "server.starts-at-once");
-        all(SettingType.onOrOff(), "detour.allowed", "lease.change-terms");
+        all(SettingType.onOrOff(), "detour.allowed", "lease.change-terms", "qemu.confine");
         all(SettingType.oneOf("prove", "trust"), "lockstep.preflight");
         all(DurationSetting.ofHours(), "calm.cool-down");
         all(

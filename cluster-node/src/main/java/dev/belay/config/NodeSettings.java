@@ -11,6 +11,7 @@ import dev.belay.decision.replica.CheckpointPace;
 import dev.belay.decision.server.Presence;
 import dev.belay.http.Endpoint;
 import dev.belay.model.LeaseTerms;
+import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
 import java.io.IOException;
@@ -22,6 +23,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** A node's configuration in the words of those who use it. It was checked when it was read. */
 public final class NodeSettings {
@@ -213,7 +215,20 @@ public final class NodeSettings {
                         checkpointBounds(),
                         duration("lockstep.latency-budget"),
                         mirrorSilence(),
-                        proofs()));
+                        proofs()),
+                new ConfinementSettings(config.getBoolean("belay.qemu.confine"), privatePaths()));
+    }
+
+    private List<Path> privatePaths() {
+        return Stream.concat(
+                        Stream.of("journal", "tunnel", "endpoint.p12").map(dataDir()::resolve),
+                        Stream.of(
+                                        "/etc/belay",
+                                        text("http.token-file"),
+                                        text("http.certificate-key"))
+                                .filter(path -> !path.isBlank())
+                                .map(Path::of))
+                .toList();
     }
 
     /** The setting with which no VM starts where there is no KVM; empty: it is emulated there. */

@@ -95,7 +95,8 @@ public final class DoctorCommand implements Callable<Integer> {
         if (plan.isServer()) {
             checks.add(new Rights.Look());
             checks.add(new Kernel());
-            checks.add(new Virtualisation(settings.onlyWithKvm()));
+            checks.add(new Virtualisation(plan.qemu(), settings.onlyWithKvm()));
+            checks.add(new ConfinementCheck(plan.qemu()));
             checks.add(new Tun());
             var installation = new Installation(plan.qemu());
             checks.add(

@@ -1,6 +1,7 @@
 package dev.belay.doctor;
 
-import dev.belay.qemu.replica.GuestCpu;
+import dev.belay.qemu.host.KvmCheck;
+import dev.belay.qemu.host.QemuSettings;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,7 +15,7 @@ import java.util.stream.Stream;
  *
  * @param onlyWithKvm the setting without which VMs would be emulated
  */
-record Virtualisation(Optional<String> onlyWithKvm) implements Check {
+record Virtualisation(QemuSettings qemu, Optional<String> onlyWithKvm) implements Check {
     private static final String ABOUT = "virtualisation";
     private static final Path KVM = Path.of("/dev/kvm");
     private static final Path CPUS = Path.of("/proc/cpuinfo");
@@ -23,7 +24,7 @@ record Virtualisation(Optional<String> onlyWithKvm) implements Check {
     private static final String IN_A_VM = "hypervisor";
 
     /**
-     * @param works whether KVM can be used
+     * @param works whether /dev/kvm opens
      * @param isThere whether its device exists
      * @param isRoot whether this process runs as root
      * @param flags those of the processor
@@ -37,10 +38,51 @@ record Virtualisation(Optional<String> onlyWithKvm) implements Check {
 
     @Override
     public List<Finding> look() {
-        var seen = new Seen(GuestCpu.hasKvm(), Files.exists(KVM), Rights.own().isRoot(), flags());
+        var seen =
+                new Seen(KvmCheck.deviceOpens(), Files.exists(KVM), Rights.own().isRoot(), flags());
         return Stream.concat(
-                        Stream.of(judge(seen, onlyWithKvm)), judgeItself(seen.flags()).stream())
+                        Stream.of(seen.works() ? boot(seen) : judge(seen, onlyWithKvm)),
+                        judgeItself(seen.flags()).stream())
                 .toList();
+    }
+
+    private Finding boot(Seen seen) {
+        if (!qemu.prefersKvm()) {
+            return Finding.poor(
+                    ABOUT,
+                    "VMs run under emulation, which is many times slower, because belay.qemu.accel is %s."
+                            .formatted(qemu.accel()),
+                    "Remove that setting to use KVM.");
+        }
+        return KvmCheck.with(qemu.system())
+                .map(check ->
+                        check.failure()
+                                .map(why -> broken(why, onlyWithKvm))
+                                .orElseGet(() -> judge(seen, onlyWithKvm)))
+                .orElse(
+                        Finding.unknown(
+                                ABOUT,
+                                "/dev/kvm opens, but QEMU and the test guest are needed to test it.",
+                                "To fetch both and test KVM, run: belay demo --accel kvm"));
+    }
+
+    static Finding broken(String why, Optional<String> onlyWithKvm) {
+        var remedy =
+                "If this machine is a VM, enable nested virtualization on its host. Otherwise check dmesg for KVM errors.";
+        return onlyWithKvm
+                .map(setting ->
+                        Finding.bad(
+                                ABOUT,
+                                "%s, so VMs cannot run with %s.".formatted(why, setting),
+                                remedy))
+                .orElse(
+                        Finding.poor(
+                                ABOUT,
+                                why
+                                        + (KvmCheck.isConclusive(why)
+                                                ? ", so VMs run under emulation, which is many times slower."
+                                                : ", so VMs may fail to start."),
+                                remedy));
     }
 
     /** A VM does not notice how long its host has paused it. */

@@ -20,7 +20,14 @@ final class DataFolder {
     /** Kept: a channel that is garbage is closed, and its lock goes with it. */
     private static final List<FileChannel> LOCKS = new CopyOnWriteArrayList<>();
 
+    private static volatile int neededVersion = ClusterVersion.FIRST;
+
     private DataFolder() {}
+
+    /** The cluster version recorded in this process's data directory. Never waits for the disk. */
+    static int neededVersion() {
+        return neededVersion;
+    }
 
     static void take(Path folder, String node) {
         try {
@@ -28,6 +35,7 @@ final class DataFolder {
             lock(folder);
             refuseAnothersData(folder, node);
             refuseNewerData(folder);
+            neededVersion = NeededVersion.read(folder).version();
         } catch (IOException e) {
             throw unusable(folder, e);
         }
@@ -62,6 +70,7 @@ final class DataFolder {
         // The last one says that both are there.
         write(folder, OWNER, "%s (in a cluster that needs Belay %s)".formatted(node, release));
         write(folder, NeededVersion.FILE, needed.text());
+        neededVersion = version;
     }
 
     private static void write(Path folder, String name, String text) {

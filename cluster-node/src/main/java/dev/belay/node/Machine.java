@@ -5,6 +5,8 @@ import dev.belay.cluster.QemusOfOthers;
 import dev.belay.config.NodeSettings;
 import dev.belay.model.ServerName;
 import dev.belay.qemu.QemuHypervisor;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.QemuSettingsBuilder;
 import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.uplink.KernelUplinks;
 import dev.belay.replica.Hypervisor;
@@ -21,7 +23,9 @@ public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks) {
     static Machine real(NodeSettings settings) {
         var others = new QemusOfOthers(settings.directory(), settings.lifelines().node());
         others.start();
-        var qemu = new QemuHypervisor(settings.qemu(), others);
+        var qemu =
+                new QemuHypervisor(
+                        withNumericAddress(settings.qemu()), others, DataFolder::neededVersion);
         return new Machine(
                 qemu.ports(),
                 () ->
@@ -37,6 +41,16 @@ public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks) {
                                         settings.config().getBoolean("belay.detour.allowed")),
                                 qemu::announce,
                                 Thread.ofPlatform().daemon().name("uplinks").factory()));
+    }
+
+    /** A confined QEMU cannot resolve names. */
+    private static QemuSettings withNumericAddress(QemuSettings qemu) {
+        var address = qemu.nbdAddress();
+        return address.contains(":")
+                ? qemu
+                : QemuSettingsBuilder.builder(qemu)
+                        .nbdAddress(OwnTunnel.numeric(address).orElse(address))
+                        .build();
     }
 
     private static String address(NodeSettings settings, ServerName server) {

@@ -41,7 +41,7 @@ import dev.belay.persistence.raft.JournalSettings;
 import dev.belay.persistence.raft.JournalSettings.Beginning;
 import dev.belay.persistence.raft.JournalSetup;
 import dev.belay.persistence.raft.RaftJournal;
-import dev.belay.qemu.replica.GuestCpu;
+import dev.belay.qemu.host.KvmCheck;
 import dev.belay.replica.FloorFiles;
 import dev.belay.replica.ServerLook;
 import dev.belay.server.IncarnationFile;
@@ -236,7 +236,7 @@ public final class RunningNode {
 
     private static void lookForKvm(NodeSettings settings) {
         settings.onlyWithKvm()
-                .filter(_ -> !GuestCpu.hasKvm())
+                .filter(_ -> !KvmCheck.deviceOpens())
                 .ifPresent(setting ->
                         LOG.error(
                                 "VMs cannot start: {} requires KVM, which is unavailable. Run belay doctor for help, or remove the setting to use emulation",

@@ -1,10 +1,15 @@
 package dev.belay.qemu;
 
 import dev.belay.model.Firmware;
+import dev.belay.model.RunRight;
 import dev.belay.os.Tool;
+import dev.belay.qemu.host.ConfinementSettings;
+import dev.belay.qemu.host.KvmCheck;
 import dev.belay.qemu.host.QemuBuild;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.QemuSettingsBuilder;
 import dev.belay.qemu.network.Gate;
+import dev.belay.qemu.pair.PairQmp;
 import dev.belay.qemu.replica.GuestCpu;
 import dev.belay.replica.HypervisorException;
 import java.nio.file.Files;
@@ -38,8 +43,59 @@ public final class Installation {
 
     private final ConcurrentMap<QemuBuild, Tool.Result> versions = new ConcurrentHashMap<>();
 
+    private final ConcurrentMap<Platform, GuestCpu> cpus = new ConcurrentHashMap<>();
+    private final ConcurrentMap<QemuBuild, Boolean> sandboxes = new ConcurrentHashMap<>();
+    private final UsableAccelerator accelerator;
+
+    /** What a guest's CPU depends on and can change while the node runs, as by modprobe. */
+    record Platform(QemuBuild build, boolean hasKvm) {}
+
     public Installation(QemuSettings settings) {
         this.settings = settings;
+        this.accelerator = new UsableAccelerator(settings);
+    }
+
+    /** Quick. */
+    Platform platform(QemuBuild build) {
+        return new Platform(build, settings.prefersKvm() && KvmCheck.deviceOpens());
+    }
+
+    /** The settings for QEMU's command line: without KVM or its sandbox if those do not work. */
+    QemuSettings guestSettings() {
+        var usable = accelerator.settings(build());
+        return sandboxes.computeIfAbsent(build(), _ -> hasSandbox())
+                ? usable
+                : QemuSettingsBuilder.builder(usable)
+                        .confinement(new ConfinementSettings(false, List.of()))
+                        .build();
+    }
+
+    /** The watchdog's seccomp filter applies even to a QEMU that was built without its own. */
+    private boolean hasSandbox() {
+        var result =
+                Tool.run(
+                        LIMIT,
+                        List.of(settings.system().toString(), "-sandbox", "on", "--version"));
+        return result.ok() || !result.output().contains("sandbox");
+    }
+
+    Optional<String> kvmFailure() {
+        return accelerator.kvmFailure(build());
+    }
+
+    GuestCpu cpu() {
+        return cpus.computeIfAbsent(platform(build()), _ -> GuestCpu.of(guestSettings()));
+    }
+
+    /** Servers are compared by {@link #cpu}, but each QEMU falls back to emulation by itself. */
+    void refuseOtherAccelerator(RunRight right, PairQmp qemu) {
+        var used = qemu.run("query-accelerators").path("enabled").asText();
+        if (!used.equals(cpu().accelerator())) {
+            throw new HypervisorException(
+                    "%s is running with accelerator %s on %s, which now uses %s, so the two instances would not match. Stop and start the VM."
+                            .formatted(right.vm(), used, right.server(), cpu().accelerator()),
+                    false);
+        }
     }
 
     /** Where its programs are, and how replicas run in it. */
@@ -173,13 +229,18 @@ public final class Installation {
 
     /** Whether VMs were seen to run in lockstep with all that is here now; tries nothing out. */
     public boolean isProven() {
-        return new LockstepProof(
-                        settings,
-                        build(),
-                        version(),
-                        machineType(Firmware.BIOS),
-                        GuestCpu.of(settings))
-                .isProven();
+        // A node that found KVM broken has proved emulation instead.
+        return Stream.of(settings.accel().split(":"))
+                .map(settings::withAccel)
+                .filter(one -> !one.prefersKvm() || KvmCheck.deviceOpens())
+                .anyMatch(one ->
+                        new LockstepProof(
+                                        one,
+                                        build(),
+                                        version(),
+                                        machineType(Firmware.BIOS),
+                                        GuestCpu.of(one))
+                                .isProven());
     }
 
     private Tool.Result askVersion(Path program) {

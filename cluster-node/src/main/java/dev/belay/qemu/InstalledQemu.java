@@ -6,6 +6,7 @@ import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmSpec;
 import dev.belay.os.Waiting;
+import dev.belay.qemu.host.Boot;
 import dev.belay.qemu.host.QemuBuild;
 import dev.belay.qemu.pair.PairQmp;
 import dev.belay.qemu.replica.GuestCpu;
@@ -19,6 +20,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.IntSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,35 +29,36 @@ import org.slf4j.LoggerFactory;
 /** Which QEMU this server has; looked at again when its file was replaced. Thread-safe. */
 final class InstalledQemu {
     private static final Logger log = LoggerFactory.getLogger(InstalledQemu.class);
+    private static final String ACCEL = ",accel=[^,]*";
     private static final long AGAIN_MILLIS = 10_000;
 
+    /** Older nodes compare the CPU's text as a whole, and report only its model. */
+    private static final int CPU_DETAILS_SINCE = 3;
+
+    /**
+     * @param unproven why lockstep is unavailable at the moment
+     */
     private record Seen(
-            QemuBuild build, String version, String machine, GuestCpu cpu, LockstepProof proof) {
-        private Qemu there() {
-            return qemu(proof.unproven());
-        }
+            Installation.Platform platform,
+            String version,
+            String machine,
+            GuestCpu cpu,
+            Supplier<Optional<String>> unproven) {}
 
-        private Qemu gone(String why) {
-            return qemu(Optional.of("QEMU %s is no longer available: %s".formatted(version, why)));
-        }
-
-        private Qemu qemu(Optional<String> unproven) {
-            return new Qemu(version, machine, cpu.accelerator(), cpu.model(), unproven);
-        }
-    }
-
+    private final IntSupplier clusterVersion;
     private final QemuFolders folders;
     private final AtomicBoolean looking = new AtomicBoolean();
 
     /** Of lockstep with the type of machine that UEFI needs, which few clusters have. */
-    private final Map<QemuBuild, LockstepProof> uefi = new ConcurrentHashMap<>();
+    private final Map<Installation.Platform, LockstepProof> uefi = new ConcurrentHashMap<>();
 
     private volatile @Nullable Seen seen;
 
     /** Why the newest look failed. */
     private volatile Optional<String> failure = Optional.empty();
 
-    InstalledQemu(QemuFolders folders) {
+    InstalledQemu(QemuFolders folders, IntSupplier clusterVersion) {
+        this.clusterVersion = clusterVersion;
         this.folders = folders;
     }
 
@@ -64,8 +68,9 @@ final class InstalledQemu {
         var system = installation.settings().system();
         var build = QemuBuild.of(system);
         var known = seen;
-        if (known != null && build.equals(Optional.of(known.build()))) {
-            return Optional.of(known.there());
+        if (known != null
+                && build.map(installation::platform).equals(Optional.of(known.platform()))) {
+            return Optional.of(report(known, known.unproven().get()));
         }
         build.filter(_ -> looking.compareAndSet(false, true))
                 .ifPresent(there ->
@@ -74,7 +79,24 @@ final class InstalledQemu {
                                 .start(() -> look(installation, there)));
         // Whoever believes in the one that was seen hears that it is there no more.
         var gone = build.isEmpty() ? Optional.of("cannot find " + system) : failure;
-        return known == null ? Optional.empty() : gone.map(known::gone);
+        return known == null
+                ? Optional.empty()
+                : gone.map(why ->
+                        report(
+                                known,
+                                Optional.of(
+                                        "QEMU %s is no longer available: %s"
+                                                .formatted(known.version(), why))));
+    }
+
+    private Qemu report(Seen known, Optional<String> unproven) {
+        var cpu = known.cpu().identity();
+        return new Qemu(
+                known.version(),
+                known.machine(),
+                known.cpu().accelerator(),
+                clusterVersion.getAsInt() < CPU_DETAILS_SINCE ? cpu.model() : cpu.text(),
+                unproven);
     }
 
     private void look(Installation installation, QemuBuild build) {
@@ -82,10 +104,16 @@ final class InstalledQemu {
         try {
             var version = installation.version();
             var machine = installation.machineType(Firmware.BIOS);
-            var cpu = GuestCpu.of(settings);
+            var platform = installation.platform(build);
+            var cpu = installation.cpu();
+            log.info(
+                    "Guests run with accelerator {} and CPU model {}",
+                    cpu.accelerator(),
+                    cpu.identity().text());
+            var broken = installation.kvmFailure().filter(_ -> cpu.accelerator().equals("kvm"));
             var proof = new LockstepProof(settings, build, version, machine, cpu);
             proof.seek();
-            seen = new Seen(build, version, machine, cpu, proof);
+            seen = new Seen(platform, version, machine, cpu, () -> broken.or(proof::unproven));
             failure = Optional.empty();
         } catch (RuntimeException e) {
             log.warn(
@@ -110,7 +138,10 @@ final class InstalledQemu {
         var installation = folders.forNew();
         return QemuBuild.of(installation.settings().system())
                 .flatMap(build ->
-                        uefi.computeIfAbsent(build, _ -> seek(installation, build)).unproven())
+                        uefi.computeIfAbsent(
+                                        installation.platform(build),
+                                        _ -> seek(installation, build))
+                                .unproven())
                 .map("With UEFI, "::concat);
     }
 
@@ -122,10 +153,11 @@ final class InstalledQemu {
                         build,
                         installation.version(),
                         installation.machineType(Firmware.UEFI),
-                        GuestCpu.of(settings),
+                        installation.cpu(),
+                        Boot.kernel(),
                         () ->
                                 new TrialPair(
-                                        settings,
+                                        settings.withAccel(installation.cpu().accelerator()),
                                         Installation.machine(settings.machine(), Firmware.UEFI)),
                         LockstepProof.LIMIT);
         proof.seek();
@@ -151,6 +183,9 @@ final class InstalledQemu {
                             .formatted(replica.right().vm(), runs, waits.version(), then),
                     false);
         }
+        folders.forNew()
+                .refuseOtherAccelerator(
+                        replica.right(), new PairQmp(replica.right(), replica::qmp));
         var pid = replica.manifest().qemu().orElseThrow().program().pid();
         var line = Remains.arguments(Path.of("/proc/" + pid));
         if (line.isEmpty()) {
@@ -177,9 +212,10 @@ final class InstalledQemu {
      */
     static Optional<String> otherMachine(List<String> line, String machine, String cpu) {
         var ownMachine = option(line, "-machine");
-        if (!ownMachine.equals(machine)) {
+        // The accelerator in use is compared separately.
+        if (!ownMachine.replaceFirst(ACCEL, "").equals(machine.replaceFirst(ACCEL, ""))) {
             return Optional.of(
-                    "machine type %s but the configuration (belay.qemu.machine, belay.qemu.accel) now specifies %s,"
+                    "machine type %s but the configuration (belay.qemu.machine) now specifies %s,"
                             .formatted(ownMachine, machine));
         }
         var ownCpu = option(line, "-cpu");

@@ -3,6 +3,7 @@ package dev.belay.qemu;
 import dev.belay.os.DurableFile;
 import dev.belay.os.Sha256;
 import dev.belay.os.Waiting;
+import dev.belay.qemu.host.Boot;
 import dev.belay.qemu.host.QemuBuild;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.GuestCpu;
@@ -59,6 +60,7 @@ final class LockstepProof {
     private final String version;
     private final String machine;
     private final GuestCpu cpu;
+    private final String kernel;
 
     /** How long it waits for another node before it says so. */
     private final Duration patience;
@@ -73,7 +75,8 @@ final class LockstepProof {
                 version,
                 machine,
                 cpu,
-                () -> new TrialPair(settings, settings.machine()),
+                Boot.kernel(),
+                () -> new TrialPair(settings.withAccel(cpu.accelerator()), settings.machine()),
                 LIMIT);
     }
 
@@ -83,6 +86,7 @@ final class LockstepProof {
             String version,
             String machine,
             GuestCpu cpu,
+            String kernel,
             Supplier<Trial> trials,
             Duration patience) {
         this.settings = settings;
@@ -91,6 +95,7 @@ final class LockstepProof {
         this.version = version;
         this.machine = machine;
         this.cpu = cpu;
+        this.kernel = kernel;
         this.patience = patience;
         this.unproven = Optional.of(tried());
     }
@@ -276,8 +281,15 @@ final class LockstepProof {
                 build.toString(),
                 QemuBuild.of(settings.storageDaemon()).toString(),
                 "machine " + machine,
-                "accel " + settings.accel() + ", in use " + cpu.accelerator(),
-                "cpu " + cpu.model(),
+                "accel " + cpu.accelerator(),
+                "cpu %s, %s, missing %s"
+                        .formatted(
+                                cpu.identity().model(),
+                                cpu.identity().vendor(),
+                                cpu.identity().missing()),
+                // With KVM, the kernel is half of the hypervisor.
+                "kernel " + kernel,
+                "confined " + settings.confinement().enabled(),
                 "");
     }
 

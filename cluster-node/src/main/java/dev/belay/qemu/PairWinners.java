@@ -12,6 +12,7 @@ import dev.belay.qemu.pair.PairHalf;
 import dev.belay.qemu.pair.PairState;
 import dev.belay.qemu.replica.GuestWeight;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.ReplicaAccess;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.List;
@@ -81,6 +82,7 @@ final class PairWinners {
             timings = begun.all();
         }
         pairs.over(half);
+        new ReplicaAccess(settings, replica).afterPeerLeft();
         raises.letGo(loser);
         log.info("{} is now running standalone: {}", winner, timings);
         return timings;

@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.cluster.ClusterVersion;
 import dev.belay.cluster.OtherQemus;
 import dev.belay.model.RunRight;
 import dev.belay.qemu.host.QemuSettings;
@@ -13,6 +14,7 @@ import dev.belay.replica.PairRole;
 import dev.belay.replica.PairWork;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.Replicas;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,12 +34,15 @@ public final class QemuHypervisor implements AutoCloseable {
 
     /** The server is alone. */
     public QemuHypervisor(QemuSettings settings) {
-        this(settings, OtherQemus.NONE);
+        this(settings, OtherQemus.NONE, () -> ClusterVersion.NEWEST);
     }
 
-    public QemuHypervisor(QemuSettings settings, OtherQemus others) {
-        this.shared = SharedParts.of(settings, others);
-        var installed = new InstalledQemu(shared.qemus());
+    /**
+     * @param clusterVersion the version below which this node can no longer be rolled back
+     */
+    public QemuHypervisor(QemuSettings settings, OtherQemus others, IntSupplier clusterVersion) {
+        this.shared = SharedParts.of(settings, others, clusterVersion);
+        var installed = new InstalledQemu(shared.qemus(), clusterVersion);
         this.pairs = new Pairs(settings, shared.gate(), shared.legs(), this::happened);
         var raises = new PairRaises(settings, shared.gate(), pairs, shared.leases()::requireLive);
         this.ends = new ReplicaEnds(shared, pairs);

@@ -12,6 +12,7 @@ import dev.belay.model.VmSpec;
 import dev.belay.qemu.pair.PairHalf;
 import dev.belay.qemu.pair.PairState;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.ReplicaAccess;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.PairRole;
 import dev.belay.replica.PairWork;
@@ -178,7 +179,15 @@ final class QemuPairWork implements PairWork {
                     });
             installed.refuseUnlike(replica, raise.secondary(), at.purpose());
         }
-        return raises.raise(raise, replica, at, progress);
+        var access = new ReplicaAccess(shared.settings(), replica);
+        access.toPeer(at);
+        try {
+            return raises.raise(raise, replica, at, progress);
+        } finally {
+            if (pairs.find(replica.right()).isEmpty()) {
+                access.afterPeerLeft();
+            }
+        }
     }
 
     @Override

@@ -63,6 +63,8 @@ final class QemuServerLook implements ServerLook {
     @Override
     public List<String> problems() {
         if (looked.compareAndSet(false, true)) {
+            // Now, so that the first failover does not wait for it.
+            VmWork.inBackground("test confinement", shared.confinement()::applies);
             VmWork.inBackground("check the installation", shared.installation()::problems)
                     .whenComplete((problems, failure) -> {
                         if (failure == null) {

@@ -20,6 +20,7 @@ import dev.belay.qemu.pair.OfferedSums;
 import dev.belay.qemu.pair.PairCommand;
 import dev.belay.qemu.pair.PairQmp;
 import dev.belay.qemu.pair.PairState;
+import dev.belay.qemu.pair.UnflushedOverlays;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replica.Leash;
@@ -27,6 +28,7 @@ import dev.belay.qemu.replica.LeashStatus;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Remains;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.ReplicaAccess;
 import dev.belay.qemu.replica.ReplicaFiles.Role;
 import dev.belay.qemu.replica.SeedMedium;
 import dev.belay.qemu.replica.StorageDaemon;
@@ -70,6 +72,9 @@ final class ReplicaStart {
 
     private final Runnable checkAborted;
     private final DiskFiles disks;
+    private final ReplicaAccess access;
+    private final Confinement confinement;
+    private final int clusterVersion;
 
     /** The base epoch returned by {@link LegFiles#makeAnew}. */
     private Optional<Epoch> base = Optional.empty();
@@ -77,8 +82,13 @@ final class ReplicaStart {
     /** True once the guest's CPUs may have started. */
     private boolean mayRun;
 
+    /** Decided once, because the taps and the processes must agree. */
+    private boolean confined;
+
     ReplicaStart(
             Installation installation,
+            Confinement confinement,
+            int clusterVersion,
             Gate gate,
             Remains remains,
             Replica replica,
@@ -92,6 +102,9 @@ final class ReplicaStart {
         this.lease = lease;
         this.checkAborted = checkAborted;
         this.disks = new DiskFiles(settings);
+        this.access = new ReplicaAccess(settings, replica);
+        this.confinement = confinement;
+        this.clusterVersion = clusterVersion;
     }
 
     /** Returns once the guest's CPUs are running. Cleans up on failure. */
@@ -118,6 +131,7 @@ final class ReplicaStart {
             Files.createDirectories(replica.files().dir());
             // Write the manifest first, so that crash recovery can find anything created below.
             replica.record(replica.manifest());
+            confined = confinement.applies();
             steps.take();
         } catch (IOException | RuntimeException | Error e) {
             undo();
@@ -165,7 +179,7 @@ final class ReplicaStart {
         var qmp =
                 startQemu(
                         QemuCommand.system(
-                                settings,
+                                installation.guestSettings(),
                                 installation.machineType(firmware()),
                                 right,
                                 spec,
@@ -191,10 +205,11 @@ final class ReplicaStart {
     private void secondarySteps(RunRight primary, Past past) throws IOException {
         var spec = replica.manifest().spec();
         startMute((all, epoch) -> base = disks.prepareSecondary(all, epoch, past), all(spec), true);
+        UnflushedOverlays.begin(replica.files(), clusterVersion);
         var qmp =
                 startQemu(
                         PairCommand.secondary(
-                                settings,
+                                installation.guestSettings(),
                                 installation.machineType(firmware()),
                                 replica.manifest(),
                                 replica.files()));
@@ -211,10 +226,11 @@ final class ReplicaStart {
                 (all, epoch) -> base = disks.prepareTarget(all, epoch, past),
                 DiskFiles.openAnywhere(spec),
                 false);
+        access.toDisks(DiskFiles.shared(spec));
         var qmp =
                 startQemu(
                         PairCommand.target(
-                                settings,
+                                installation.guestSettings(),
                                 installation.machineType(firmware()),
                                 replica.manifest(),
                                 replica.files(),
@@ -300,13 +316,14 @@ final class ReplicaStart {
     PairAddress besideMirror(List<String> taps) throws IOException {
         replica.expectsGuest(true);
         try {
+            confined = confinement.applies();
             replica.record(replica.manifest().withTaps(taps));
             connectMute(false);
             checkAborted.run();
             var qmp =
                     startQemu(
                             PairCommand.target(
-                                    settings,
+                                    installation.guestSettings(),
                                     installation.machineType(firmware()),
                                     replica.manifest(),
                                     replica.files(),
@@ -323,7 +340,7 @@ final class ReplicaStart {
     private void guard(List<String> taps, boolean onlyCompared) {
         Taps.delete(taps);
         gate.release(taps);
-        Taps.create(taps);
+        Taps.create(taps, confined);
         gate.guard(taps, onlyCompared);
     }
 
@@ -335,10 +352,14 @@ final class ReplicaStart {
         boolean onlyCompared = spec.level() == Level.SYSTEM;
         guard(
                 replica.taps().stream()
-                        .filter(tap -> !(gate.guards(tap, onlyCompared) && Taps.exists(tap)))
+                        .filter(tap -> !(gate.guards(tap, onlyCompared) && isUsable(tap)))
                         .toList(),
                 onlyCompared);
         replica.joinBridges();
+    }
+
+    private boolean isUsable(String tap) {
+        return confined ? Taps.existsForConfined(tap) : Taps.exists(tap);
     }
 
     private Firmware firmware() {
@@ -366,6 +387,7 @@ final class ReplicaStart {
             throws IOException {
         var files = replica.files();
         var qmp = new AtomicReference<QmpClient>();
+        access.beforeStorage(confined);
         // Safe in parallel: the daemon opens disks only on request.
         Waiting.both(
                 () -> {
@@ -376,7 +398,10 @@ final class ReplicaStart {
                                     Role.STORAGE,
                                     replica.connections()::connectStorage));
                 },
-                () -> prepare.files(spec, right.epoch()));
+                () -> {
+                    prepare.files(spec, right.epoch());
+                    access.toDisks(served);
+                });
         checkAborted.run();
         var storage = new StorageDaemon(settings, qmp.get());
         var port =
@@ -390,8 +415,15 @@ final class ReplicaStart {
     private QmpClient startQemu(List<String> command) throws IOException {
         SeedMedium.write(replica);
         log.info("{} is starting with command line {}", replica.right(), command);
+        access.beforeQemu(confined);
         startUnderLeash(Role.QEMU, command);
-        return connect("QEMU", Role.QEMU, replica.connections()::connectQemu);
+        var qmp = connect("QEMU", Role.QEMU, replica.connections()::connectQemu);
+        access.afterQemuStarted();
+        if (command.contains("-incoming")) {
+            installation.refuseOtherAccelerator(
+                    replica.right(), new PairQmp(replica.right(), () -> qmp));
+        }
+        return qmp;
     }
 
     /** The leash receives every lease grant from the outset, however long the launch takes. */

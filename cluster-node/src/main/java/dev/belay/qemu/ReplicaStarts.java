@@ -144,6 +144,8 @@ final class ReplicaStarts {
     ReplicaStart startOf(Replica replica, Attempt attempt, Installation installation) {
         return new ReplicaStart(
                 installation,
+                shared.confinement(),
+                shared.clusterVersion().getAsInt(),
                 shared.gate(),
                 shared.remains(),
                 replica,

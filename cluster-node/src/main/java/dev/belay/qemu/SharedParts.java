@@ -9,6 +9,7 @@ import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.replica.Remains;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.IntSupplier;
 
 /**
  * What starting, ending, pairing and looking have in common on one server.
@@ -28,8 +29,10 @@ record SharedParts(
         KnownReplicas replicas,
         QemuFolders qemus,
         Set<VmName> saved,
-        ServerImages images) {
-    static SharedParts of(QemuSettings settings, OtherQemus others) {
+        ServerImages images,
+        Confinement confinement,
+        IntSupplier clusterVersion) {
+    static SharedParts of(QemuSettings settings, OtherQemus others, IntSupplier clusterVersion) {
         var names = TapNames.of(settings);
         var gate = new Gate(names.table(), settings.killBudget());
         var legs = new LegFiles(settings);
@@ -48,6 +51,8 @@ record SharedParts(
                 replicas,
                 new QemuFolders(installation, others, replicas),
                 ConcurrentHashMap.newKeySet(),
-                new ServerImages(settings));
+                new ServerImages(settings),
+                new Confinement(settings, clusterVersion),
+                clusterVersion);
     }
 }

@@ -89,7 +89,8 @@ final class TrialPair implements LockstepProof.Trial {
                             0,
                             node.killBudget(),
                             node.patience(),
-                            PairSettings.TRIAL);
+                            PairSettings.TRIAL,
+                            node.confinement());
             // Short hashes: whoever has the node's own would take the taps of its VMs away.
             if (!TapNames.of(half).equals(TapNames.of(node))) {
                 return half;

@@ -53,6 +53,9 @@ public final class SpecFields {
                 fields.withObjectProperty("cloudInit").set(field.getKey(), value);
             }
         }
+        if (spec.vapic().isEmpty()) {
+            fields.remove("vapic");
+        }
         if (!spec.secureBoot2023()) {
             fields.remove("secureBoot2023");
         }

@@ -111,6 +111,7 @@ public final class SpecReader {
         unique("cdroms", cdroms.stream().map(CdromSpec::name).toList());
         refuseTooManyPorts(disks, cdroms);
         var firmware = vm.choice("firmware", Choice.FIRMWARE).orElse(Firmware.BIOS);
+        var vapic = vm.flag("vapic");
         boolean secureBoot2023 = vm.flag("secureBoot2023", false);
         if (secureBoot2023 && firmware != Firmware.UEFI_SECURE) {
             vm.fault("secureBoot2023", "requires firmware: uefi-secure");
@@ -129,6 +130,7 @@ public final class SpecReader {
                 .withShutdown(shutdown)
                 .withGuestAgent(guestAgent)
                 .withScreen(screen)
+                .withVapic(vapic)
                 .withSystem(system)
                 .withCdroms(cdroms)
                 .withFirmware(firmware)

@@ -23,6 +23,9 @@ public final class TunnelFirewall {
     /** From these the kernel takes a port for who names none. */
     private static final Path ANY_PORT = Path.of("/proc/sys/net/ipv4/ip_local_port_range");
 
+    /** The users of confined QEMUs (confine.c). Their brokers allow only their own VM's ports. */
+    private static final String CONFINED_USERS = "1879048192-1883242495";
+
     private static final int LONGEST = 64;
     private static final String USUAL = "32768-60999";
 
@@ -158,6 +161,7 @@ public final class TunnelFirewall {
             meta skuid 0 accept
             oifname { "lo", "%2$s" } tcp dport { %3$s } reject with tcp reset
             oifname { "lo", "%2$s" } meta skuid != 0 udp dport %4$d drop
+            meta skuid %8$s tcp dport %6$s accept
             oifname "%2$s" tcp dport %6$s tcp flags & (syn | ack) == syn reject with tcp reset
             ip daddr %5$s tcp dport %6$s tcp flags & (syn | ack) == syn reject with tcp reset
           }
@@ -174,6 +178,7 @@ public final class TunnelFirewall {
                         ports.udp(),
                         ports.address().get(),
                         anyPort(),
-                        list(ports.open()));
+                        list(ports.open()),
+                        CONFINED_USERS);
     }
 }

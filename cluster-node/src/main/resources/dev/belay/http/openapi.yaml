@@ -1217,6 +1217,7 @@ components:
         firmware: {type: string, description: 'bios (default), uefi, or uefi-secure (UEFI with Secure Boot, not supported at level system)'}
         cloudInit: {$ref: '#/components/schemas/CloudInitWish'}
         secureBoot2023: {type: boolean, description: Add Microsoft's 2023 Secure Boot certificates at each start if they are missing}
+        vapic: {type: boolean, description: 'Add the option ROM that speeds up 32-bit Windows XP and 2003, but slows down lockstep. Default: false for a new VM, otherwise unchanged'}
         priority: {type: integer, format: int32, minimum: 0, maximum: 1000, description: VMs with a higher priority go first when capacity is low or many VMs are starting. Defaults to 100}
         placement: {$ref: '#/components/schemas/Placement'}
         kernel: {type: string, description: 'A Linux kernel to boot directly. Requires initrd. If omitted, the VM boots from its first disk'}
@@ -1436,6 +1437,7 @@ components:
         firmware: {type: string, enum: [BIOS, UEFI, UEFI_SECURE, null], nullable: true}
         cloudInit: {allOf: [{$ref: '#/components/schemas/CloudInit'}]}
         secureBoot2023: {type: boolean, description: Add Microsoft's 2023 Secure Boot certificates at each start if they are missing}
+        vapic: {type: boolean, description: 'Whether the VM has the option ROM that speeds up 32-bit Windows XP and 2003. Absent for VMs from earlier releases, which have it'}
         placement: {allOf: [{$ref: '#/components/schemas/Placement'}]}
         kernel: {type: string, nullable: true}
         initrd: {type: string, nullable: true}
@@ -1562,7 +1564,7 @@ components:
         tookMs: {type: integer, format: int64, nullable: true, description: Null if the step has no duration}
     Node:
       type: object
-      required: [name, role, state, reachable, address, api, voter, incarnation, memoryMiB, reservedMiB, freeMiB, qemu, machine, lockstep, vms, secondaries, maintenance, explanation, clockAheadSeconds, health, components, openToAll, cutOffFrom, needed]
+      required: [name, role, state, reachable, address, api, voter, incarnation, memoryMiB, reservedMiB, freeMiB, qemu, machine, accelerator, cpu, lockstep, vms, secondaries, maintenance, explanation, clockAheadSeconds, health, components, openToAll, cutOffFrom, needed]
       properties:
         name: {type: string}
         role: {type: string, enum: [server, witness]}
@@ -1577,6 +1579,8 @@ components:
         freeMiB: {type: integer, format: int32, nullable: true}
         qemu: {type: string, nullable: true, description: The QEMU version}
         machine: {type: string, nullable: true, description: The machine type given to VMs that start on this server}
+        accelerator: {type: string, nullable: true, description: 'What runs guests on this server: kvm, or tcg for emulation'}
+        cpu: {type: string, nullable: true, description: 'The CPU that guests get, for display: model, vendor, missing features and clock rate'}
         lockstep: {type: boolean, nullable: true, description: Whether the server supports lockstep}
         vms: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: VMs running on this server}
         secondaries: {type: array, items: {$ref: '#/components/schemas/VmName'}, description: 'VMs that have, or are syncing, a secondary or mirror on this server'}

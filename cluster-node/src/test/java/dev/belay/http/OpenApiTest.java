@@ -220,7 +220,7 @@ class OpenApiTest {
         var names = new TreeSet<>(own.stream().map(RecordComponent::getName).toList());
         names.addAll(SpecFields.names());
         assertThat(texts(schema("VM").path("required"))).containsExactlyInAnyOrderElementsOf(names);
-        names.add("secureBoot2023"); // Present only when it is set.
+        names.addAll(List.of("secureBoot2023", "vapic")); // Present only when they are set.
         assertThat(properties("VM")).containsExactlyInAnyOrderElementsOf(names);
         for (var component : own) {
             assertThat(mayBeNull(property("VM", component.getName())))

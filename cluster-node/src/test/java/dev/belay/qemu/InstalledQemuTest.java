@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -19,6 +20,18 @@ class InstalledQemuTest {
     private static final String MACHINE = "pc-i440fx-11.1,accel=kvm";
     private static final List<String> LINE =
             List.of("/usr/bin/qemu", "-machine", MACHINE, "-cpu", "EPYC", "-S");
+
+    private static final String WORKING =
+            """
+            echo 'QEMU emulator version 11.1.3'
+            echo 'pc  (alias of pc-i440fx-11.1)'
+            echo '{"return": {"enabled": "tcg"}, "id": "accelerator"}'
+            echo '{"return": "GenuineIntel", "id": "vendor"}'
+            echo '{"return": ["rtm", "hle"], "id": "missing"}'
+            echo '{"return": 2400000000, "id": "rate"}'
+            """;
+
+    private final AtomicInteger version = new AtomicInteger(2);
 
     @TempDir
     @SuppressWarnings("NullAway.Init")
@@ -31,12 +44,13 @@ class InstalledQemuTest {
     private InstalledQemu installed() {
         var settings = NoQemu.in(dir, Optional.empty());
         return new InstalledQemu(
-                new QemuFolders(new Installation(settings), OtherQemus.NONE, new KnownReplicas()));
+                new QemuFolders(new Installation(settings), OtherQemus.NONE, new KnownReplicas()),
+                version::get);
     }
 
     @Test
     void aQemuThatNoLongerTellsWhatItIsIsNotBelieved() throws IOException {
-        install("echo 'QEMU emulator version 11.1.3'; echo 'pc  (alias of pc-i440fx-11.1)'");
+        install(WORKING);
         var installed = installed();
         await().atMost(Duration.ofSeconds(60)).until(() -> installed.now().isPresent());
         assertThat(installed.now())
@@ -66,10 +80,24 @@ class InstalledQemuTest {
         assertThat(InstalledQemu.otherMachine(LINE, MACHINE, "EPYC")).isEmpty();
         assertThat(InstalledQemu.otherMachine(LINE, "pc-q35-11.1,accel=kvm", "EPYC").orElseThrow())
                 .contains(MACHINE + " but", "belay.qemu.machine", "pc-q35-11.1,accel=kvm");
-        assertThat(InstalledQemu.otherMachine(LINE, "pc-i440fx-11.1,accel=tcg", "EPYC"))
-                .isPresent();
+        assertThat(InstalledQemu.otherMachine(LINE, "pc-i440fx-11.1,accel=kvm:tcg", "EPYC"))
+                .as("the accelerator in use counts, not the setting")
+                .isEmpty();
         assertThat(InstalledQemu.otherMachine(LINE, MACHINE, "").orElseThrow())
                 .contains("CPU model 'EPYC'", "belay.qemu.cpu is now ''");
         assertThat(InstalledQemu.otherMachine(LINE.subList(0, 3), MACHINE, "")).isEmpty();
+    }
+
+    @Test
+    void cpuDetailsAreReportedOnceAllNodesUnderstandThem() {
+        install(WORKING);
+        var installed = installed();
+        await().atMost(Duration.ofSeconds(60)).until(() -> installed.now().isPresent());
+        assertThat(installed.now().map(Qemu::cpu)).contains("default");
+
+        version.set(3);
+
+        assertThat(installed.now().map(Qemu::cpu))
+                .contains("default; vendor GenuineIntel; missing hle rtm; TSC 2400000 kHz");
     }
 }

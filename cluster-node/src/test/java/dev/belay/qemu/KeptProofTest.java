@@ -3,6 +3,7 @@ package dev.belay.qemu;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.decision.CpuIdentity;
 import dev.belay.qemu.host.QemuBuild;
 import dev.belay.qemu.replica.GuestCpu;
 import java.io.IOException;
@@ -13,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.BeforeEach;
@@ -48,13 +50,18 @@ class KeptProofTest {
     }
 
     private LockstepProof proof(Optional<Path> proofs) {
+        return proof(proofs, "6.12.1", 2_400_000);
+    }
+
+    private LockstepProof proof(Optional<Path> proofs, String kernel, long tscKhz) {
         var settings = NoQemu.in(dir, proofs);
         return new LockstepProof(
                 settings,
                 QemuBuild.of(settings.system()).orElseThrow(),
                 "11.1.3",
                 "pc-i440fx-11.1",
-                GuestCpu.of(settings),
+                new GuestCpu("kvm", new CpuIdentity("default", "GenuineIntel", List.of(), tscKhz)),
+                kernel,
                 Sticky::new,
                 Duration.ofMillis(50));
     }
@@ -102,5 +109,20 @@ class KeptProofTest {
                 .during(Duration.ofMillis(200))
                 .until(() -> trusted.unproven().isEmpty());
         assertThat(ran).hasValue(0);
+    }
+
+    @Test
+    void theProofSurvivesARebootButNotAKernelChange() {
+        var proofs = Optional.of(dir.resolve("proofs"));
+        var first = proof(proofs, "6.12.1", 2_400_000);
+        first.seek();
+        await().atMost(Duration.ofSeconds(60)).until(first::isProven);
+
+        assertThat(proof(proofs, "6.12.1", 2_400_017).isProven()).isTrue();
+        var updated = proof(proofs, "6.12.2", 2_400_000);
+        assertThat(updated.isProven()).isFalse();
+        updated.seek();
+        await().atMost(Duration.ofSeconds(60)).until(() -> updated.unproven().isEmpty());
+        assertThat(ran).hasValue(2);
     }
 }

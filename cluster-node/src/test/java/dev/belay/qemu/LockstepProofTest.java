@@ -3,6 +3,7 @@ package dev.belay.qemu;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.decision.CpuIdentity;
 import dev.belay.model.Firmware;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.PairSettings;
@@ -61,7 +62,7 @@ class LockstepProofTest {
                 QemuBuild.of(settings.system()).orElseThrow(),
                 installed.version(),
                 installed.machineType(Firmware.BIOS),
-                GuestCpu.of(settings));
+                new GuestCpu("tcg", CpuIdentity.parse("default")));
     }
 
     /** On a busy machine it may fail, and is tried again after five minutes. */

@@ -124,23 +124,29 @@ public final class QemuLab implements AutoCloseable {
     private static QemuSettings settings(
             Path dir, String server, String systemVariable, PairSettings pairs) {
         return TestSettings.in(dir)
-                .system(strict(dir, program(systemVariable)))
+                .system(program(systemVariable))
+                .accel(System.getenv().getOrDefault("BELAY_ACCEL", "tcg"))
                 .storageDaemon(program("BELAY_QSD"))
                 .img(program("BELAY_QEMU_IMG"))
-                .leash(program("BELAY_LEASH"))
+                .leash(strict(dir, program("BELAY_LEASH")))
                 .serverName(server)
                 .pairs(pairs)
                 .build();
     }
 
     /**
-     * The same QEMU, which refuses every command that a later version may no longer have. What it
-     * cannot refuse are options of its command line.
+     * A watchdog whose QEMU rejects deprecated QMP commands. QEMU itself is not wrapped, because a
+     * confined script could not run a program from another directory.
      */
-    private static Path strict(Path dir, Path system) {
+    private static Path strict(Path dir, Path leash) {
         return TestProgram.write(
-                dir.resolve("strict-" + system.getFileName()),
-                "#!/bin/sh\nexec '%s' \"$@\" -compat deprecated-input=reject\n".formatted(system));
+                dir.resolve("strict-leash"),
+                """
+                #!/bin/sh
+                case "$*" in *" -machine "*) set -- "$@" -compat deprecated-input=reject ;; esac
+                exec '%s' "$@"
+                """
+                        .formatted(leash));
     }
 
     static Path program(String variable) {

@@ -609,6 +609,7 @@ class RealPairTest {
     void aDiskThatFailsDuringTheTakeoverLosesNothing() throws Exception {
         long acknowledged;
         try (var disk = writingInLockstep()) {
+            assertThat(unflushedNodes()).containsExactlyInAnyOrder("active0-file", "hidden0-file");
             PairLab.signal(lab.qemu(lab.a, 1), "STOP");
             lab.program(lab.b, 2, ReplicaFiles.Role.STORAGE).destroyForcibly();
             lab.qemu(lab.a, 1).destroyForcibly();
@@ -624,6 +625,7 @@ class RealPairTest {
                     .until(() -> lab.qmp(lab.b, 2).status(), status -> !status.equals("paused"));
             assertThat(solo).isNotDone();
             assertThat(mark()).contains("OVERLAID");
+            assertThat(unflushedNodes()).as("the guest now runs on its overlays").isEmpty();
             acknowledged = disk.total();
             get(
                     lab.b
@@ -634,6 +636,15 @@ class RealPairTest {
         }
         lab.start(lab.b, 3);
         assertThat(lab.records()).isGreaterThanOrEqualTo(acknowledged);
+    }
+
+    private List<String> unflushedNodes() {
+        return lab.qmp(lab.b, 2)
+                .run("query-named-block-nodes")
+                .valueStream()
+                .filter(node -> node.at("/cache/no-flush").asBoolean())
+                .map(node -> node.path("node-name").asText())
+                .toList();
     }
 
     private static int nice(ProcessHandle process) {

@@ -3,6 +3,7 @@ package dev.belay.qemu;
 import static dev.belay.qemu.QemuLab.get;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.cluster.ClusterVersion;
 import dev.belay.cluster.OtherQemus;
 import dev.belay.decision.Past;
 import dev.belay.model.DiskKind;
@@ -106,7 +107,8 @@ class SameBuildTest {
                             public Optional<String> of(RunRight replica) {
                                 return other.server().flatMap(one -> build(one, replica));
                             }
-                        });
+                        },
+                        () -> ClusterVersion.NEWEST);
         hypervisor.replicas().extend(LIFE, BootClock.nanos() + Duration.ofSeconds(100).toNanos());
         return hypervisor;
     }

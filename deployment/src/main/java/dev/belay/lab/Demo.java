@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicBoolean;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
@@ -55,11 +56,14 @@ public final class Demo implements Callable<Integer> {
             description = "Lab name (default: ${DEFAULT-VALUE}).")
     private String name = "demo";
 
+    @Mixin private AccelOption accel = new AccelOption();
+
     private final PrintStream out = System.out;
     private final AtomicBoolean finished = new AtomicBoolean();
 
     @Override
     public Integer call() {
+        var settings = accel.setting(this::say) + NO_QUARANTINE;
         say(
                 "Belay demo: VM failover in a lab cluster of two servers and a witness on this machine.");
         say("Each node runs in its own network namespace. The VMs are real QEMU guests.");
@@ -75,7 +79,7 @@ public final class Demo implements Callable<Integer> {
         try {
             var options =
                     LabOptions.of(name, 2, 1)
-                            .withSettings(NO_QUARANTINE)
+                            .withSettings(settings)
                             .withKeepFailed(keep)
                             .withProgress(this::say);
             show(Lab.up(keep ? options : options.boundToThisProcess()));

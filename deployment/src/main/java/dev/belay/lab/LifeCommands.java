@@ -56,6 +56,8 @@ final class LifeCommands {
                 description = "Give each node its own wall clock, for `belay lab clock`.")
         private boolean fakeClock;
 
+        @Mixin private AccelOption accel = new AccelOption();
+
         @Option(names = "--encrypted", description = "Encrypt cluster traffic.")
         private boolean encrypted;
 
@@ -79,6 +81,7 @@ final class LifeCommands {
             var lab =
                     Lab.up(
                             LabOptions.of(common.name, servers, witnesses)
+                                    .withSettings(accel.setting(common.progress))
                                     .withFence(fence)
                                     .withFakeClock(fakeClock)
                                     .withTunnel(encrypted)

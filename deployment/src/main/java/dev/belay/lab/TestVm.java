@@ -20,6 +20,9 @@ public record TestVm(
         Disk disk,
         boolean boots,
         java.time.Duration await) {
+    public static final String KERNEL_OPTIONS =
+            "console=ttyS0 quiet panic=-1 no_timer_check tsc=unstable sysctl.net.ipv4.tcp_syncookies=2 cryptomgr.notests";
+
     private static final int DISK_MIB = 64;
     private static final java.time.Duration PATIENCE = java.time.Duration.ofSeconds(60);
 
@@ -112,8 +115,8 @@ public record TestVm(
         spec.put("initrd", image(lab, "BELAY_GUEST_INITRD"));
         spec.put(
                 "commandLine",
-                "console=ttyS0 quiet panic=-1 no_timer_check tsc=unstable sysctl.net.ipv4.tcp_syncookies=2"
-                        + " cryptomgr.notests belay.name="
+                KERNEL_OPTIONS
+                        + " belay.name="
                         + name
                         + " belay.ip="
                         + address

@@ -29,6 +29,7 @@ import java.util.stream.Stream;
  * @param incarnation null when it was never admitted
  * @param qemu its version; null while it is not told
  * @param machine the versioned machine type that a VM gets which starts there
+ * @param cpu the model, vendor, missing features and clock rate that its guests get
  * @param lockstep whether VMs may run in lockstep with it
  * @param vms those that it runs
  * @param secondaries those whose second copy it has, or is getting
@@ -54,6 +55,8 @@ public record NodeView(
         Optional<Integer> freeMiB,
         Optional<String> qemu,
         Optional<String> machine,
+        Optional<String> accelerator,
+        Optional<String> cpu,
         Optional<Boolean> lockstep,
         List<VmName> vms,
         List<VmName> secondaries,
@@ -95,6 +98,8 @@ public record NodeView(
                 live.map(Live::freeMiB),
                 qemu.map(Qemu::version),
                 qemu.map(Qemu::machine),
+                qemu.map(Qemu::accelerator),
+                qemu.map(Qemu::cpu),
                 qemu.map(told -> told.unproven().isEmpty()),
                 node.vms(),
                 secondaries,

@@ -41,6 +41,7 @@ final class SpecDifferences {
     private static VmSpec settled(VmSpec wish, VmSpec vm) {
         var made = vm.disks();
         return wish.withScreen(wish.screen().or(vm::screen))
+                .withDefaultVapicOf(vm)
                 .withDefaultRefresh(vm.cloudNetwork().refreshNetwork())
                 .withDisks(
                         IntStream.range(0, wish.disks().size())

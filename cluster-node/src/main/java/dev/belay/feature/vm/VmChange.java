@@ -48,6 +48,7 @@ record VmChange(VmCreation creation) {
                                             .orElse(disk))
                             .toList();
             return spec.withDisks(disks)
+                    .withDefaultVapicOf(now)
                     .withDefaultRefresh(now.cloudNetwork().refreshNetwork())
                     .withScreen(
                             spec.screen()

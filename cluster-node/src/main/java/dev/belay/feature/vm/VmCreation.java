@@ -60,6 +60,8 @@ record VmCreation(
 
     private static final int CLOUD_NETWORK_SINCE = 3;
 
+    private static final int VAPIC_SINCE = 3;
+
     /** Carries a wish to a VM's entity. */
     interface Requests {
         CompletionStage<VmState> carry(VmName vm, VmInput.Request request);
@@ -180,6 +182,11 @@ record VmCreation(
     private VmSpec withUsualHardware(VmSpec spec) {
         boolean areKnown = reader.version() >= SCREENS_SINCE;
         return spec.withScreen(spec.screen().or(() -> Optional.of(true).filter(_ -> areKnown)))
+                .withVapic(
+                        spec.vapic()
+                                .or(() ->
+                                        Optional.of(false)
+                                                .filter(_ -> reader.version() >= VAPIC_SINCE)))
                 .withDefaultRefresh(
                         Optional.of(true).filter(_ -> reader.version() >= CLOUD_NETWORK_SINCE));
     }

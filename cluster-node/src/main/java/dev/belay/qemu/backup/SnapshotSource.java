@@ -1,8 +1,11 @@
 package dev.belay.qemu.backup;
 
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.replica.Grant;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.ReplicaFiles;
 import java.io.IOException;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -38,11 +41,13 @@ public final class SnapshotSource implements BackupSource {
     public Map<String, String> open(Consumer<String> abort) throws IOException {
         var _ = aborted.thenAccept(abort);
         held.refuseWithoutRoom();
-        snapshot.prepare(
+        var kept =
                 settings.disksDir()
                         .resolve(
                                 "%s.%s.old"
-                                        .formatted(replica.right().vm(), replica.right().epoch())));
+                                        .formatted(replica.right().vm(), replica.right().epoch()));
+        replica.files().grants(ReplicaFiles.Role.STORAGE).set("backup", List.of(Grant.write(kept)));
+        snapshot.prepare(kept);
         exclusive.run(snapshot::take);
         snapshot.show();
         var spec = replica.manifest().spec();

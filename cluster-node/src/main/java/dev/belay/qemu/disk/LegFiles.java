@@ -243,6 +243,8 @@ public final class LegFiles {
                         false);
             }
         }
+        images.requireOverlayOf(disk, overlays.getFirst(), overlays.getLast(), "qcow2");
+        images.requireOverlayOf(disk, overlays.getLast(), paths.leg(vm, disk), "raw");
         for (var file : overlays) {
             images.commit(disk, file);
         }

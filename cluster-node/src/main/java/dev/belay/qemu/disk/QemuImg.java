@@ -25,10 +25,12 @@ public final class QemuImg {
 
     private final String program;
     private final ImageEnd end;
+    private final Duration patience;
 
     public QemuImg(QemuSettings settings) {
         program = settings.img().toString();
         end = new ImageEnd(settings);
+        patience = settings.patience();
     }
 
     /** In bytes: as large as its image, and as it shall be at least. */
@@ -58,11 +60,20 @@ public final class QemuImg {
         return told(disk, image, "measure", "-O", "qcow2").path("required").asLong();
     }
 
+    /** Describes an image and each of its backing files, topmost first. */
+    JsonNode chain(DiskSpec disk, String image) {
+        return told(patience, disk, image, "info", "--backing-chain");
+    }
+
     private JsonNode told(DiskSpec disk, String image, String... command) {
+        return told(LIMIT, disk, image, command);
+    }
+
+    private JsonNode told(Duration limit, DiskSpec disk, String image, String... command) {
         var words = new ArrayList<>(List.of(program));
         words.addAll(List.of(command));
         words.addAll(List.of("-U", "--output=json", "-f", disk.format(), image));
-        var result = run("be sized from " + image, disk.name(), words);
+        var result = run(limit, "be read from " + image, disk.name(), words);
         try {
             return StoredJson.MAPPER.readTree(result);
         } catch (JsonProcessingException e) {
@@ -136,6 +147,27 @@ public final class QemuImg {
                         overlay.toString()));
     }
 
+    /**
+     * Fails unless an overlay refers only to the file that it was created on. A compromised QEMU
+     * could have named any other, which {@link #commit} would then overwrite as root.
+     */
+    void requireOverlayOf(String disk, Path overlay, Path below, String format) {
+        var header =
+                told(
+                        new DiskSpec(disk, DiskKind.MIRRORED, Optional.empty(), "qcow2", 0),
+                        overlay.toString(),
+                        "info");
+        var backing = header.path("backing-filename").asText();
+        if (!(backing.equals(below.getFileName().toString()) || backing.equals(below.toString()))
+                || !header.path("backing-filename-format").asText().equals(format)
+                || header.at("/format-specific/data").has("data-file")) {
+            throw new HypervisorException(
+                    "Overlay %s of disk '%s' was altered: it must depend only on %s. It was not merged. Inspect it with qemu-img info."
+                            .formatted(overlay, disk, below),
+                    false);
+        }
+    }
+
     /** Writes an overlay into what is below it. */
     void commit(String disk, Path overlay) {
         run(
@@ -150,7 +182,11 @@ public final class QemuImg {
     }
 
     private static String run(String aim, String disk, List<String> command) {
-        var result = Tool.run(LIMIT, command);
+        return run(LIMIT, aim, disk, command);
+    }
+
+    private static String run(Duration limit, String aim, String disk, List<String> command) {
+        var result = Tool.run(limit, command);
         if (!result.ok()) {
             throw new HypervisorException(
                     "Disk '" + disk + "' could not " + aim + ": " + result.complaint(), true);

@@ -11,4 +11,13 @@ public final class Boot {
     public static String current() throws IOException {
         return Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
     }
+
+    /** The release and build of the running kernel. */
+    public static String kernel() {
+        try {
+            return Files.readString(Path.of("/proc/version")).strip();
+        } catch (IOException _) {
+            return System.getProperty("os.version");
+        }
+    }
 }

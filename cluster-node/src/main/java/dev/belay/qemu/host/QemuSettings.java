@@ -41,7 +41,8 @@ public record QemuSettings(
         int lifelinePort,
         Duration killBudget,
         Duration patience,
-        PairSettings pairs) {
+        PairSettings pairs,
+        ConfinementSettings confinement) {
 
     public static final Duration DEFAULT_PATIENCE = Duration.ofSeconds(15);
 
@@ -57,6 +58,14 @@ public record QemuSettings(
                 .storageDaemon(folder.resolve(storageDaemon.getFileName()))
                 .img(folder.resolve(img.getFileName()))
                 .build();
+    }
+
+    public QemuSettings withAccel(String other) {
+        return QemuSettingsBuilder.builder(this).accel(other).build();
+    }
+
+    public boolean prefersKvm() {
+        return accel.startsWith("kvm");
     }
 
     public UefiFiles uefi() {

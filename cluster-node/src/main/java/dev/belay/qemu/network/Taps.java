@@ -2,6 +2,7 @@ package dev.belay.qemu.network;
 
 import dev.belay.os.Tool;
 import dev.belay.os.Waiting;
+import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -45,6 +46,13 @@ public final class Taps {
 
     /** Makes them, down and in no bridge; what somebody left under the name goes first. */
     public static void create(List<String> taps) {
+        create(taps, false);
+    }
+
+    /**
+     * @param forConfined whether a confined QEMU is to open them
+     */
+    public static void create(List<String> taps, boolean forConfined) {
         if (taps.isEmpty()) {
             return;
         }
@@ -52,10 +60,13 @@ public final class Taps {
         ip(
                 taps.stream()
                         .map(tap ->
-                                "tuntap add dev %1$s mode tap\nlink set dev %1$s address %2$s addrgenmode none\n"
+                                "tuntap add dev %1$s mode tap%3$s\nlink set dev %1$s address %2$s addrgenmode none\n"
                                         .formatted(
                                                 tap,
-                                                HexFormat.ofDelimiter(":").formatHex(address(tap))))
+                                                HexFormat.ofDelimiter(":").formatHex(address(tap)),
+                                                forConfined
+                                                        ? " group " + ConfinementSettings.GROUP
+                                                        : ""))
                         .collect(Collectors.joining()),
                 "Could not create the tap device for a NIC");
     }
@@ -188,6 +199,14 @@ public final class Taps {
             } catch (IOException e) {
                 throw failed("Tap device " + tap + " could not be removed", e.getMessage());
             }
+        }
+    }
+
+    public static boolean existsForConfined(String tap) {
+        try {
+            return number(tap, "group") == ConfinementSettings.GROUP;
+        } catch (IOException _) {
+            return false;
         }
     }
 

@@ -268,10 +268,16 @@ public final class PairCommand {
                                     port,
                                     QemuCommand.export(spec, k, epoch))));
             line.addAll(
-                    node(overlay("hidden" + k, legs.hidden(spec.name(), disk, epoch), parent(k))));
+                    node(
+                            overlay(
+                                    files,
+                                    "hidden" + k,
+                                    legs.hidden(spec.name(), disk, epoch),
+                                    parent(k))));
             line.addAll(
                     node(
                             overlay(
+                                    files,
                                     "active" + k,
                                     legs.active(spec.name(), disk, epoch),
                                     "hidden" + k)));
@@ -299,9 +305,9 @@ public final class PairCommand {
         return List.of("-blockdev", node.toString());
     }
 
-    private static ObjectNode overlay(String name, Path file, String below) {
+    private static ObjectNode overlay(ReplicaFiles files, String name, Path file, String below) {
         var node = QmpClient.arguments().put("driver", "qcow2").put("node-name", name);
-        node.putObject("file").put("driver", "file").put("filename", file.toString());
+        node.set("file", UnflushedOverlays.fileNode(files, name, file));
         return node.put("backing", below);
     }
 

@@ -132,7 +132,10 @@ public final class Takeover {
         // Nobody else ends its lockstep, so it need not be asked at first.
         var above = new WrittenBack(patient, !isBegun && saidColo.getAsBoolean());
         isBegun = true;
-        Waiting.both(() -> lockOut(patient), above::mark);
+        lockOut(patient);
+        // Only now: reopening waits for requests, and a dead primary may have sent half of one.
+        UnflushedOverlays.end(replica, legs.paths(), patient);
+        above.mark();
         laps.lap("locked out the other server");
         above.hold(takeOver(patient, above.isInLockstep));
         laps.lap("took over");

@@ -1,24 +1,23 @@
 package dev.belay.qemu.replica;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.decision.CpuIdentity;
+import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.StoredJson;
+import dev.belay.replica.HypervisorException;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/**
- * What guests compute with on this server.
- *
- * @param accelerator the one of those configured that QEMU takes here
- * @param model as configured; where it means the server's own CPU, with the name of that
- */
-public record GuestCpu(String accelerator, String model) {
-    private static final Path KVM = Path.of("/dev/kvm");
+/** The accelerator and CPU that QEMU really gives a guest on this server. */
+public record GuestCpu(String accelerator, CpuIdentity identity) {
     private static final Path CPUS = Path.of("/proc/cpuinfo");
 
     /** Models that give the guest what the server has. */
@@ -26,18 +25,67 @@ public record GuestCpu(String accelerator, String model) {
 
     private static final Pattern NAME = Pattern.compile("model name\\s*:\\s*");
 
+    private static final String QUERIES =
+            """
+            {"execute":"qmp_capabilities"}
+            {"execute":"query-accelerators","id":"accelerator"}
+            {"execute":"qom-get","id":"vendor","arguments":{"path":"CPU","property":"vendor"}}
+            {"execute":"qom-get","id":"missing","arguments":{"path":"CPU","property":"unavailable-features"}}
+            {"execute":"qom-get","id":"rate","arguments":{"path":"CPU","property":"tsc-frequency"}}
+            {"execute":"quit"}
+            """
+                    .replace("CPU", "/machine/unattached/device[0]");
+
+    /**
+     * Asks a paused QEMU. The model's name is not enough: with KVM a guest gets the server's
+     * vendor, and QEMU drops the features that the server lacks. Blocks.
+     */
     public static GuestCpu of(QemuSettings settings) {
-        return new GuestCpu(
-                accelerator(settings.accel(), hasKvm()), model(settings.cpu(), serversOwn()));
+        var command =
+                new ArrayList<>(
+                        List.of(
+                                settings.system().toString(),
+                                "-machine",
+                                settings.machine() + ",accel=" + settings.accel()));
+        command.addAll(
+                List.of(
+                        "-S -m 16 -nodefaults -no-user-config -display none -qmp stdio"
+                                .split(" ")));
+        if (!settings.cpu().isBlank()) {
+            command.addAll(List.of("-cpu", settings.cpu()));
+        }
+        return from(
+                Tool.run(settings.patience(), QUERIES, command),
+                model(settings.cpu(), serversOwn()));
     }
 
-    /** QEMU takes the first that works. */
-    static String accelerator(String configured, boolean hasKvm) {
-        var wished = List.of(configured.split(":", -1));
-        return wished.stream()
-                .filter(one -> hasKvm || !one.equals("kvm"))
-                .findFirst()
-                .orElse(wished.getFirst());
+    static GuestCpu from(Tool.Result qemu, String model) {
+        var replies = StoredJson.MAPPER.createObjectNode();
+        for (var line :
+                qemu.output().lines().filter(line -> line.startsWith("{\"return\"")).toList()) {
+            try {
+                var reply = StoredJson.MAPPER.readTree(line);
+                replies.set(reply.path("id").asText(), reply.get("return"));
+            } catch (JsonProcessingException _) {
+                // Reported below, as a missing reply.
+            }
+        }
+        if (!Stream.of("accelerator", "vendor", "missing", "rate").allMatch(replies::has)) {
+            throw new HypervisorException(
+                    "QEMU cannot create a guest CPU: "
+                            + new Tool.Result(
+                                            qemu.status(),
+                                            qemu.output().replaceAll("(?m)^\\{.*\\R", ""))
+                                    .complaint(),
+                    true);
+        }
+        return new GuestCpu(
+                replies.at("/accelerator/enabled").asText(),
+                new CpuIdentity(
+                        model,
+                        replies.path("vendor").asText(),
+                        replies.path("missing").valueStream().map(JsonNode::asText).toList(),
+                        replies.path("rate").asLong() / 1000));
     }
 
     static String model(String configured, String serversOwn) {
@@ -47,15 +95,6 @@ public record GuestCpu(String accelerator, String model) {
         return OWN.contains(configured.split(",", 2)[0].strip())
                 ? configured + " (" + serversOwn + ")"
                 : configured;
-    }
-
-    /** The file is there on some servers whose kernel has no KVM behind it. */
-    public static boolean hasKvm() {
-        try (var _ = FileChannel.open(KVM, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-            return true;
-        } catch (IOException e) {
-            return false;
-        }
     }
 
     private static String serversOwn() {

@@ -32,7 +32,10 @@ public final class GuestDoors {
                 if (qemu == null || !Files.exists(files.screen())) {
                     throw none(door);
                 }
-                yield GuestPicture.take(qemu, files.picture(pictures.incrementAndGet()));
+                yield GuestPicture.take(
+                        qemu,
+                        files.grants(ReplicaFiles.Role.QEMU),
+                        files.picture(pictures.incrementAndGet()));
             }
         };
     }

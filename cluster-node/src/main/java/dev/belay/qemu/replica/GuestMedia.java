@@ -5,6 +5,7 @@ import dev.belay.model.CdromSpec;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
+import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -105,7 +106,7 @@ public final class GuestMedia {
             }
             known = drives;
             trouble = Optional.empty();
-        } catch (QmpException e) {
+        } catch (QmpException | HypervisorException e) {
             var why = "Could not change the ISO in a CD drive: " + e.getMessage();
             if (!trouble.equals(Optional.of(why))) {
                 log.warn("{}: {}", replica.right(), why);
@@ -140,6 +141,9 @@ public final class GuestMedia {
         if (name.equals(old)) {
             return;
         }
+        replica.files()
+                .grants(ReplicaFiles.Role.QEMU)
+                .set("medium", drive.image().map(Grant::read).stream().toList());
         medium.ifPresent(node -> {
             // An earlier try may have got so far.
             removeNode(node.path("node-name").asText());

@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.List;
 
 /** What a guest showed at one moment, as a PNG image. */
 record GuestPicture(InputStream image) implements GuestLine {
@@ -17,8 +18,10 @@ record GuestPicture(InputStream image) implements GuestLine {
     private static final Duration LIMIT = Duration.ofSeconds(5);
 
     /** Has QEMU write the image to a file of that name, which is gone when this returns. */
-    static GuestPicture take(QmpClient qemu, Path file) throws IOException {
+    static GuestPicture take(QmpClient qemu, Grants grants, Path file) throws IOException {
+        var purpose = file.getFileName().toString();
         try {
+            grants.set(purpose, List.of(Grant.write(file)));
             Waiting.reply(
                     qemu.execute(
                             "screendump",
@@ -28,6 +31,7 @@ record GuestPicture(InputStream image) implements GuestLine {
                             LIMIT));
             return new GuestPicture(Files.newInputStream(file, StandardOpenOption.READ));
         } finally {
+            grants.revoke(purpose);
             Files.deleteIfExists(file);
         }
     }

@@ -165,6 +165,9 @@ public final class Leash {
             command.add("--lifeline");
             command.add(numeric(settings.nbdAddress()) + ":" + settings.lifelinePort());
         }
+        if (files.grants(role).isConfined()) {
+            command.addAll(List.of("--confine", files.grants(role).file().toString()));
+        }
         command.add("--");
         command.addAll(program);
         var result = Tool.run(settings.patience(), command);

@@ -46,6 +46,8 @@ public final class QemuCommand {
     static final String CD_DRIVE = "cdrom";
 
     private static final String USB_SLOT = "0x1d";
+    private static final String SANDBOX =
+            "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny";
     private static final String UEFI = "uefi0";
     private static final String DEVICE = "vblk";
     private static final Pattern DEVICE_PATH = Pattern.compile("/" + DEVICE + "(\\d{1,3})(/|$)");
@@ -116,6 +118,12 @@ public final class QemuCommand {
         line.addAll(List.of("-m", Integer.toString(spec.memoryMiB())));
         line.addAll(List.of("-smp", Integer.toString(spec.cpus())));
         line.addAll(List.of("-nodefaults", "-no-user-config", "-display", "none"));
+        if (settings.confinement().enabled()) {
+            line.addAll(List.of("-sandbox", SANDBOX));
+        }
+        if (!spec.hasVapic()) {
+            line.addAll(List.of("-global", "apic-common.vapic=off"));
+        }
         line.addAll(beginning);
         // Its end alone would not tell whether the guest or somebody else ended it.
         line.addAll(List.of("-action", "panic=pause,shutdown=pause"));

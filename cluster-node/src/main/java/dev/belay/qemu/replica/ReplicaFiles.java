@@ -105,6 +105,15 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve(role.stem + ".qmp");
     }
 
+    /** This empty file exists while a secondary does not flush its overlays. */
+    public Path unflushed() {
+        return dir.resolve("unflushed");
+    }
+
+    public Grants grants(Role role) {
+        return new Grants(dir.resolve(role.stem + ".grants"));
+    }
+
     Path leashSocket(Role role) {
         return dir.resolve(role.stem + ".leash");
     }

@@ -277,4 +277,24 @@ class ChangeApiTest {
         assertThat(yaml("PATCH", WEB, "memoryMiB: 1G").body().path("memoryMiB").asInt())
                 .isEqualTo(1024);
     }
+
+    @Test
+    void onlyNewVmsLoseVapic() {
+        create("?start=false");
+        node.admin.finish();
+
+        var changed = yaml("PUT", WEB, spec(256, 64));
+        assertThat(changed.status()).isEqualTo(202);
+        assertThat(changed.body().has("vapic")).isFalse();
+        assertThat(yaml("PUT", WEB, spec(256, 64) + "vapic: no").body().path("vapic").asText())
+                .isEqualTo("false");
+        assertThat(yaml("PUT", WEB, spec(128, 64)).body().path("vapic").asText())
+                .isEqualTo("false");
+        assertThat(
+                        yaml("POST", ALL, spec(128, 64).replace("web", "fresh"))
+                                .body()
+                                .path("vapic")
+                                .asText())
+                .isEqualTo("false");
+    }
 }

@@ -22,6 +22,7 @@ public final class TestSettings {
                 .nbdAddress("127.0.0.1")
                 .killBudget(Duration.ofMillis(250))
                 .patience(Duration.ofSeconds(30))
-                .pairs(PairSettings.DEFAULT);
+                .pairs(PairSettings.DEFAULT)
+                .confinement(ConfinementSettings.DEFAULT);
     }
 }

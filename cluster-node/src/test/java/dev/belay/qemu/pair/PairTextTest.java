@@ -19,6 +19,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.qemu.SpecCheck;
 import dev.belay.qemu.disk.LegFiles;
+import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.Manifest;
@@ -68,7 +69,8 @@ class PairTextTest {
                 0,
                 Duration.ofMillis(250),
                 QemuSettings.DEFAULT_PATIENCE,
-                PairSettings.DEFAULT);
+                PairSettings.DEFAULT,
+                ConfinementSettings.DEFAULT);
     }
 
     private static VmSpec spec(DiskSpec... disks) {
@@ -90,6 +92,7 @@ class PairTextTest {
             -nodefaults
             -no-user-config
             -display none
+            -sandbox on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny
             -action panic=pause,shutdown=pause
             -chardev socket,id=qmp0,path=/run/belay/vm/web/e8/qemu.qmp,server=on,wait=off
             -object monitor-qmp,id=monitor0,chardev=qmp0

@@ -1,7 +1,9 @@
 package dev.belay.qemu.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.belay.os.Tool;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -9,12 +11,10 @@ class GuestCpuTest {
     private static final String OWN = "AMD EPYC 9354 32-Core Processor";
 
     @Test
-    void theFirstAcceleratorThatWorksIsTheOneInUse() {
-        assertThat(GuestCpu.accelerator("kvm:tcg", true)).isEqualTo("kvm");
-        assertThat(GuestCpu.accelerator("kvm:tcg", false)).isEqualTo("tcg");
-        assertThat(GuestCpu.accelerator("tcg:kvm", true)).isEqualTo("tcg");
-        // No guest starts there; QEMU says why.
-        assertThat(GuestCpu.accelerator("kvm", false)).isEqualTo("kvm");
+    void aQemuThatRejectsTheModelIsQuoted() {
+        assertThatThrownBy(() ->
+                        GuestCpu.from(new Tool.Result(1, "CPU model 'host' requires KVM"), "host"))
+                .hasMessageContaining("'host' requires KVM");
     }
 
     @Test

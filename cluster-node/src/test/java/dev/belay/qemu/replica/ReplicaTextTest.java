@@ -19,6 +19,7 @@ import dev.belay.qemu.Installation;
 import dev.belay.qemu.QemuHypervisor;
 import dev.belay.qemu.SpecCheck;
 import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
@@ -64,7 +65,8 @@ class ReplicaTextTest {
                     0,
                     Duration.ofMillis(250),
                     QemuSettings.DEFAULT_PATIENCE,
-                    PairSettings.DEFAULT);
+                    PairSettings.DEFAULT,
+                    ConfinementSettings.DEFAULT);
 
     private static VmSpec spec(Optional<KernelBoot> boot) {
         return VmSpec.of(RIGHT.vm(), 512)
@@ -86,6 +88,7 @@ class ReplicaTextTest {
             -nodefaults
             -no-user-config
             -display none
+            -sandbox on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny
             -S
             -action panic=pause,shutdown=pause
             -chardev socket,id=qmp0,path=/run/belay/vm/web/e7/qemu.qmp,server=on,wait=off
@@ -302,5 +305,13 @@ class ReplicaTextTest {
                     .anyMatch(
                             problem -> problem.startsWith("The watchdog (belay-leash) is missing"));
         }
+    }
+
+    @Test
+    void onlyAVmThatSaysSoLosesTheVapicRom() {
+        var spec = spec(Optional.empty());
+        assertThat(command(spec)).noneMatch(word -> word.contains("vapic"));
+        assertThat(command(spec.withVapic(Optional.of(false))))
+                .containsSequence("-global", "apic-common.vapic=off");
     }
 }

@@ -2,6 +2,7 @@ package dev.belay.decision.vm.fit;
 
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
+import dev.belay.decision.CpuIdentity;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerExplanation;
@@ -208,11 +209,7 @@ public final class PairFit {
                             .formatted(other.accelerator(), first.name(), one.accelerator()));
         }
         // The guest has looked at its CPU once, and would go on with another one.
-        if (!one.cpu().equals(other.cpu())) {
-            return Optional.of(
-                    "uses CPU model %s but %s uses %s, and the models must match (set belay.qemu.cpu to a model that both servers support)"
-                            .formatted(other.cpu(), first.name(), one.cpu()));
-        }
-        return Optional.empty();
+        return CpuIdentity.parse(other.cpu())
+                .differenceFrom(CpuIdentity.parse(one.cpu()), first.name());
     }
 }

@@ -130,6 +130,7 @@ final class VmChanges {
         add(fields, "latency budget", now.latencyBudgetMillis().equals(wish.latencyBudgetMillis()));
         add(fields, "guest agent", now.guestAgent() == wish.guestAgent());
         add(fields, "screen", now.hasScreen() == wish.hasScreen());
+        add(fields, "vapic", now.hasVapic() == wish.hasVapic());
         add(fields, "system", now.system() == wish.system());
         add(fields, "CD drives", drives(now).equals(drives(wish)));
         add(fields, "firmware", now.firmware() == wish.firmware());

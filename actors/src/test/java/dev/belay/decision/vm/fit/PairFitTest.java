@@ -34,6 +34,7 @@ import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.words.Explanation;
 import dev.belay.decision.vm.words.Explanation.Protection;
+import dev.belay.model.PairPurpose;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -185,5 +186,17 @@ class PairFitTest {
         var view = context(view(ALPHA, I2, 8192), silent).view();
         assertThat(view.isAnotherNew(ALPHA)).as("a server that is shut down waits for it").isTrue();
         assertThat(view.isAnotherNew(BETA)).isFalse();
+    }
+
+    @Test
+    void intelAndAmdAreUnlikeWhateverTheModel() {
+        var intel =
+                view(ALPHA, I2, 8192, like(QEMU.machine(), "kvm", "default; vendor GenuineIntel"));
+        var amd = view(BETA, I1, 8192, like(QEMU.machine(), "kvm", "default; vendor AuthenticAMD"));
+
+        assertThat(why(intel, amd))
+                .contains("beta: has CPU vendor AuthenticAMD but alpha has GenuineIntel");
+        assertThat(PairFit.second(PairPurpose.MIGRATION, intel, amd)).isPresent();
+        assertThat(PairFit.second(PairPurpose.MIRROR, intel, amd)).isEmpty();
     }
 }

@@ -1,0 +1,127 @@
+package dev.belay.qemu.host;
+
+import dev.belay.os.Waiting;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * Tests KVM by booting the test guest. On some virtual servers /dev/kvm opens and QEMU starts, but
+ * no ordinary guest runs.
+ */
+public record KvmCheck(Path qemu, Path kernel, Path initrd) {
+    private static final Path DEVICE = Path.of("/dev/kvm");
+    private static final String NO_PROGRESS = "it made no progress";
+    private static final String READY = "BELAY-GUEST READY";
+    private static final Pattern FAILURE =
+            Pattern.compile("(KVM internal error|KVM: entry failed|error: kvm run failed).*");
+
+    /** In CPU time, so that load cannot cause it. Even emulation boots the whole guest in less. */
+    private static final Duration LONGEST_SILENCE = Duration.ofSeconds(5);
+
+    private static final Duration LIMIT = Duration.ofSeconds(60);
+
+    public static boolean deviceOpens() {
+        try (var _ = FileChannel.open(DEVICE, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+            return true;
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    /** Empty if QEMU or the test guest, which the launcher names, is not installed. */
+    public static Optional<KvmCheck> with(Path qemu) {
+        var kernel = Path.of(System.getenv().getOrDefault("BELAY_GUEST_KERNEL", ""));
+        var initrd = Path.of(System.getenv().getOrDefault("BELAY_GUEST_INITRD", ""));
+        return Stream.of(qemu, kernel, initrd).allMatch(Files::isRegularFile)
+                ? Optional.of(new KvmCheck(qemu, kernel, initrd))
+                : Optional.empty();
+    }
+
+    /** Returns why the guest does not boot, as a clause. Blocks for some seconds. */
+    public Optional<String> failure() {
+        // With timeout, a stuck guest also ends if this process is killed.
+        var command =
+                new ArrayList<>(
+                        List.of("timeout", Long.toString(LIMIT.toSeconds()), qemu.toString()));
+        command.addAll(
+                List.of(
+                        "-accel kvm -m 128 -nodefaults -no-user-config -display none -no-reboot -serial stdio"
+                                .split(" ")));
+        command.addAll(
+                List.of(
+                        "-kernel",
+                        kernel.toString(),
+                        "-initrd",
+                        initrd.toString(),
+                        "-append",
+                        "console=ttyS0 earlyprintk=serial loglevel=6 panic=-1 no_timer_check cryptomgr.notests"));
+        try {
+            var process = new ProcessBuilder(command).redirectErrorStream(true).start();
+            try {
+                return watch(process)
+                        .map("/dev/kvm opens, but cannot run the test guest (%s)"::formatted);
+            } finally {
+                process.descendants().forEach(ProcessHandle::destroyForcibly);
+                process.destroy();
+            }
+        } catch (IOException e) {
+            throw new HypervisorException("Cannot test KVM: " + e.getMessage(), true);
+        }
+    }
+
+    /** Whether a {@link #failure} cannot be explained by a lack of memory or CPU time. */
+    public static boolean isConclusive(String failure) {
+        return failure.contains(NO_PROGRESS) || FAILURE.matcher(failure).find();
+    }
+
+    private static Optional<String> watch(Process process) throws IOException {
+        var stream = process.getInputStream();
+        var output = new StringBuilder();
+        var lastOutput = Duration.ZERO;
+        long begun = System.nanoTime();
+        while (Waiting.millis(100)) {
+            boolean hasEnded = !process.isAlive();
+            var used =
+                    process.children()
+                            .flatMap(child -> child.info().totalCpuDuration().stream())
+                            .reduce(Duration.ZERO, Duration::plus);
+            if (stream.available() > 0) {
+                output.append(
+                        new String(stream.readNBytes(stream.available()), StandardCharsets.UTF_8));
+                lastOutput = used;
+            }
+            var failure = FAILURE.matcher(output);
+            if (output.indexOf(READY) >= 0) {
+                return Optional.empty();
+            } else if (failure.find()) {
+                return Optional.of(failure.group());
+            } else if (System.nanoTime() - begun > LIMIT.toNanos()) {
+                return Optional.of("it did not boot within %d s".formatted(LIMIT.toSeconds()));
+            } else if (hasEnded) {
+                return Optional.of(
+                        "QEMU exited: "
+                                + output.toString()
+                                        .strip()
+                                        .lines()
+                                        .reduce("no output", (_, last) -> last));
+            } else if (used.minus(lastOutput).compareTo(LONGEST_SILENCE) > 0) {
+                return Optional.of(
+                        NO_PROGRESS
+                                + " in %d s of CPU time".formatted(LONGEST_SILENCE.toSeconds()));
+            }
+        }
+        throw new InterruptedIOException("interrupted");
+    }
+}

@@ -1,0 +1,47 @@
+package dev.belay.lab;
+
+import dev.belay.qemu.host.KvmCheck;
+import dev.belay.qemu.host.QemuSettings;
+import java.util.Optional;
+import picocli.CommandLine.Option;
+
+/** The option {@code --accel} of the commands that start a lab. */
+final class AccelOption {
+    @Option(
+            names = "--accel",
+            paramLabel = "kvm|tcg",
+            description =
+                    "Run the guests with hardware virtualization (kvm) or emulated (tcg, the default).")
+    private Optional<String> accel = Optional.empty();
+
+    /** Returns the line for the nodes' configuration. Fails if KVM was chosen and does not work. */
+    String setting(LabOptions.Progress progress) {
+        switch (accel.orElse("tcg")) {
+            case "tcg" -> {}
+            case "kvm" -> requireKvm(progress);
+            default ->
+                    throw new LabUsageException(
+                            "--accel must be kvm or tcg, not '%s'".formatted(accel.orElseThrow()));
+        }
+        return accel.map("belay.qemu.accel = %s\n"::formatted).orElse("");
+    }
+
+    private static void requireKvm(LabOptions.Progress progress) {
+        progress.say("Booting the test guest to check KVM.");
+        var failure =
+                KvmCheck.deviceOpens()
+                        ? KvmCheck.with(
+                                        QemuSettings.program(
+                                                System.getenv().getOrDefault("BELAY_QEMU", ""),
+                                                "qemu-system-x86_64"))
+                                .map(KvmCheck::failure)
+                                .orElse(Optional.of("QEMU or the test guest is missing"))
+                        : Optional.of("/dev/kvm cannot be opened");
+        if (failure.isPresent()) {
+            throw new LabException(
+                    failure.get()
+                            + "; run `belay doctor` as root for advice, or omit --accel to emulate the guests");
+        }
+        progress.say("KVM works, and all guests will use it.");
+    }
+}
