@@ -32,13 +32,16 @@ record Checkpoints(double seconds, long count, long diverged, long pausedMillis,
      * @param before what {@link #soFar} said at the beginning
      */
     static Checkpoints since(Checkpoints before, PairStage stage) {
-        var now = soFar(stage);
+        return soFar(stage).minus(before);
+    }
+
+    Checkpoints minus(Checkpoints before) {
         return new Checkpoints(
-                now.seconds - before.seconds,
-                now.count - before.count,
-                now.diverged - before.diverged,
-                now.pausedMillis - before.pausedMillis,
-                now.delayMillis);
+                seconds - before.seconds,
+                count - before.count,
+                diverged - before.diverged,
+                pausedMillis - before.pausedMillis,
+                delayMillis);
     }
 
     Checkpoints and(Checkpoints more) {

@@ -5,6 +5,8 @@ import dev.belay.bench.CostFigures.Sample;
 import dev.belay.bench.Requests.Output;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
+import dev.belay.lab.TestVm;
+import dev.belay.model.KernelBoot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -86,7 +88,43 @@ final class Cost {
         while (!left.isEmpty()) {
             cost.inOneLab(left);
         }
+        cost.baseline();
         return new CostFigures(cost.rows, cost.failed);
+    }
+
+    private void baseline() {
+        plan.progress().say("baseline: bare QEMU");
+        var boot =
+                new KernelBoot(
+                        System.getenv("BELAY_GUEST_KERNEL"),
+                        System.getenv("BELAY_GUEST_INITRD"),
+                        TestVm.KERNEL_OPTIONS + " belay.ip=" + BareColo.ADDRESS + "/24");
+        try (var bare = new BareColo(128, boot, Optional.empty())) {
+            PairStage.await(
+                    "the guest",
+                    () ->
+                            !Requests.latencies(BareColo.ADDRESS, Output.IDENTICAL, WARM_UP)
+                                    .isEmpty());
+            var alone = new EnumMap<Output, Sample>(Output.class);
+            for (var output : Output.values()) {
+                alone.put(output, sample(BareColo.ADDRESS, output, plan.time()));
+            }
+            bare.enterLockstep();
+            for (var output : Output.values()) {
+                var before = bare.checkpoints();
+                var pair = sample(BareColo.ADDRESS, output, plan.time());
+                rows.add(
+                        new Row(
+                                output,
+                                "bare QEMU, %d ms".formatted(before.delayMillis()),
+                                required(alone, output),
+                                pair,
+                                bare.checkpoints().minus(before)));
+            }
+        } catch (IOException | RuntimeException e) {
+            failed++;
+            plan.progress().say("bare QEMU FAILED: " + e);
+        }
     }
 
     /** Measures in one lab until a pace fails, which is not tried again. */
@@ -94,7 +132,7 @@ final class Cost {
         try (var stage = PairStage.set("RESTART", plan.progress())) {
             var paced = new TreeMap<String, Paced>();
             for (var output : Output.values()) {
-                sample(stage, output, WARM_UP);
+                sample(stage.address(), output, WARM_UP);
             }
             while (!left.isEmpty()) {
                 rows.addAll(rows(stage, left.getFirst(), paced));
@@ -121,7 +159,7 @@ final class Cost {
         var checkpoints = new EnumMap<Output, Checkpoints>(Output.class);
         for (var output : Output.values()) {
             var before = Checkpoints.soFar(stage);
-            pairs.put(output, sample(stage, output, plan.time()));
+            pairs.put(output, sample(stage.address(), output, plan.time()));
             checkpoints.put(output, Checkpoints.since(before, stage));
         }
         stage.lower();
@@ -132,7 +170,7 @@ final class Cost {
                     new Row(
                             output,
                             pace.words(),
-                            sample(stage, output, plan.time()),
+                            sample(stage.address(), output, plan.time()),
                             required(pairs, output),
                             required(checkpoints, output));
             taken.add(row);
@@ -149,10 +187,10 @@ final class Cost {
         return one;
     }
 
-    private static Sample sample(PairStage stage, Output output, Duration time) {
+    private static Sample sample(String address, Output output, Duration time) {
         return new Sample(
-                Requests.latencies(stage.address(), output, time),
-                List.of(Requests.perSecond(stage.address(), output, time)));
+                Requests.latencies(address, output, time),
+                List.of(Requests.perSecond(address, output, time)));
     }
 
     /** Gives the pace to the server that runs the VM. Its node reads it when it starts. */

@@ -19,7 +19,8 @@ import picocli.CommandLine.Spec;
             "Measure the overhead of level SYSTEM for clients, in a lab of two servers and a witness.",
             "Compares the same VM in lockstep and at level RESTART, at several checkpoint intervals,",
             "with both identical and diverging replies from the primary and secondary.",
-            "Takes less than four minutes. Run it on an idle machine."
+            "Ends with bare QEMU, without and with COLO, as the baseline.",
+            "Takes about five minutes. Run it on an idle machine."
         })
 final class CostBench implements Callable<Integer> {
     private static final String GOVERNED = "governed";

@@ -19,7 +19,8 @@ import picocli.CommandLine.Spec;
         description = {
             "Benchmark nginx, PostgreSQL, OpenSSH and Samba in one VM at levels RESTART and SYSTEM.",
             "Uses a lab of two servers and a witness, and finishes with a power cut under load.",
-            "Takes ten minutes, or a few more if the guest image must be built.",
+            "Repeats the single-client benchmarks on bare QEMU, without and with COLO, as the baseline.",
+            "Takes about ten minutes, or a few more if the guest image must be built.",
             "Run it on an idle machine.",
             "Names for --only: http, http-100k, https, https-new, database-read, database, ssh, ssh-key,",
             "scp, smb, power-cut."

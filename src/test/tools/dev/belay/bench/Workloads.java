@@ -8,6 +8,7 @@ import dev.belay.programs.Books;
 import dev.belay.programs.DatabaseReader;
 import dev.belay.programs.DebianGuest;
 import dev.belay.programs.Regulars;
+import dev.belay.qemu.qmp.QmpException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -26,7 +27,8 @@ final class Workloads {
     /** Belay finds the pace of checkpoints in this time. */
     private static final Duration REST = Duration.ofSeconds(10);
 
-    private static final double PAUSE = 20;
+    private static final double PAUSE = 15;
+    private static final double SLOWDOWN = 2;
     private static final double CLOCK = 1000;
 
     /** How many clients there are of either kind when a server loses its power ... */
@@ -69,16 +71,19 @@ final class Workloads {
     static WorkloadFigures measure(Plan plan) {
         plan.progress().say("starting a lab and a Debian VM");
         var guests = new ArrayList<DebianGuest>();
+        Workloads workloads;
         try (var stage =
                 PairStage.set(lab -> {
                     guests.add(DebianGuest.create(lab, Stage.VM, plan.progress()));
                     return guests.getFirst().address();
                 })) {
-            var workloads = new Workloads(plan, stage, guests.getFirst());
+            workloads = new Workloads(plan, stage, guests.getFirst());
             workloads.measure();
-            return new WorkloadFigures(
-                    List.copyOf(workloads.rows), List.copyOf(workloads.others), workloads.failed);
         }
+        // After the lab is gone, so that its nodes take no CPU time.
+        workloads.trying("bare QEMU", workloads::baseline);
+        return new WorkloadFigures(
+                List.copyOf(workloads.rows), List.copyOf(workloads.others), workloads.failed);
     }
 
     private void measure() {
@@ -97,6 +102,62 @@ final class Workloads {
         }
     }
 
+    /** Puts the slowdown of each single-client workload next to that in bare QEMU's COLO. */
+    private void baseline() throws IOException {
+        plan.progress().say("--- baseline: bare QEMU");
+        var single =
+                rows.stream().filter(row -> row.clients() == 1 && row.alone().isPresent()).toList();
+        if (single.isEmpty()) {
+            return;
+        }
+        var same = new DebianGuest(guest.name(), BareColo.ADDRESS, guest.files());
+        try (var bare =
+                new BareColo(
+                        DebianGuest.MEMORY_MIB,
+                        same.boot(),
+                        Optional.of(same.files().resolve("disk")))) {
+            same.awaitPrograms(plan.progress());
+            var alone =
+                    single.stream()
+                            .map(row -> Crowd.ask(same, row.work(), 1, plan.time()))
+                            .toList()
+                            .iterator();
+            bare.enterLockstep();
+            Stage.sleep(REST);
+            var before = bare.checkpoints();
+            Stage.sleep(REST);
+            others.add(
+                    WorkloadFigures.one(
+                            "bare QEMU: checkpoint pause of an idle guest",
+                            "ms",
+                            bare.checkpoints().minus(before).pauseMillis()));
+            for (var row : single) {
+                var what = new Case(row.work(), 1).words();
+                plan.progress().say(what);
+                others.add(
+                        Figure.of(
+                                what + ": slowdown",
+                                "x",
+                                List.of(
+                                        slowdown(
+                                                row.work(), row.alone().orElseThrow(), row.pair())),
+                                SLOWDOWN));
+                var pair = Crowd.ask(same, row.work(), 1, plan.time());
+                var _ = bare.checkpoints();
+                others.add(
+                        WorkloadFigures.one(
+                                "... in bare QEMU", "x", slowdown(row.work(), alone.next(), pair)));
+            }
+        }
+    }
+
+    /** By throughput, or by median latency where the client sets the pace. */
+    private static double slowdown(Workload work, Sample alone, Sample pair) {
+        return work.pause().isZero()
+                ? Figure.median(alone.perSecond()) / Figure.median(pair.perSecond())
+                : Figure.median(pair.latencies()) / Figure.median(alone.latencies());
+    }
+
     private List<Case> cases() {
         return plan.works().stream()
                 .flatMap(work -> work.crowds().stream().map(clients -> new Case(work, clients)))
@@ -111,7 +172,7 @@ final class Workloads {
     private void trying(String what, Part part) {
         try {
             part.run();
-        } catch (IOException | LabException e) {
+        } catch (IOException | LabException | QmpException e) {
             failed++;
             plan.progress().say("%s FAILED: %s".formatted(what, e.getMessage()));
         }

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
+import dev.belay.model.KernelBoot;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -19,7 +20,7 @@ import java.util.Map;
  */
 public record DebianGuest(String name, String address, Path files) {
     private static final String FOLDER = "BELAY_GUEST_PROGRAMS";
-    private static final int MEMORY_MIB = 512;
+    public static final int MEMORY_MIB = 512;
 
     /** Under emulation systemd and all its services need a minute or two. */
     public static final Duration BOOT = Duration.ofMinutes(10);
@@ -49,14 +50,10 @@ public record DebianGuest(String name, String address, Path files) {
         var spec = JsonNodeFactory.instance.objectNode();
         spec.put("name", name).put("level", "restart").put("cpus", 1).put("memoryMiB", MEMORY_MIB);
         spec.put("guestAgent", true);
-        spec.put("kernel", files.resolve("vmlinuz").toString());
-        spec.put("initrd", files.resolve("initrd").toString());
-        spec.put(
-                "commandLine",
-                "console=ttyS0 quiet root=/dev/vda rw panic=-1 no_timer_check tsc=unstable"
-                        + " ipv6.disable=1 net.ifnames=0 ip="
-                        + address
-                        + ":::255.255.255.0::eth0:off");
+        var boot = new DebianGuest(name, address, files).boot();
+        spec.put("kernel", boot.kernel())
+                .put("initrd", boot.initrd())
+                .put("commandLine", boot.commandLine());
         spec.putArray("disks")
                 .addObject()
                 .put("name", "root")
@@ -65,6 +62,14 @@ public record DebianGuest(String name, String address, Path files) {
                 .put("image", files.resolve("disk").toString());
         spec.putArray("nics").addObject().put("bridge", "br0").put("address", address);
         return spec;
+    }
+
+    public KernelBoot boot() {
+        return new KernelBoot(
+                files.resolve("vmlinuz").toString(),
+                files.resolve("initrd").toString(),
+                "console=ttyS0 quiet root=/dev/vda rw panic=-1 no_timer_check tsc=unstable ipv6.disable=1 net.ifnames=0 ip=%s:::255.255.255.0::eth0:off"
+                        .formatted(address));
     }
 
     /** Waits until all its programs answer, as after a boot. */

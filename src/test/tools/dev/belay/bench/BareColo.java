@@ -1,0 +1,262 @@
+package dev.belay.bench;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.lab.LabException;
+import dev.belay.model.KernelBoot;
+import dev.belay.os.Directories;
+import dev.belay.os.Tool;
+import dev.belay.os.Waiting;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.qmp.QmpListener;
+import dev.belay.qemu.qmp.QmpTap;
+import dev.belay.qemu.replica.QemuCommand;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The baseline for lockstep: one guest in QEMU's COLO with default settings, without Belay. Its
+ * disk is a local file, and is replicated only in lockstep.
+ */
+final class BareColo implements AutoCloseable, QmpListener {
+    static final String ADDRESS = "10.215.0.2";
+    private static final String BRIDGE = "colo-br";
+    private static final String HOST = "10.215.0.1";
+
+    /** Belay's interval at rest. */
+    private static final int INTERVAL_MILLIS = 400;
+
+    private static final String MACHINE =
+            """
+            -nodefaults -display none -serial null -device VGA -device qemu-xhci -device usb-tablet
+            -qmp unix:%1$s.qmp,server=on,wait=off -netdev tap,id=net,ifname=colo-%1$s,script=no,downscript=no
+            -device virtio-net-pci,netdev=net,romfile= -device virtio-blk-pci,drive=disk
+            -blockdev raw,node-name=local,file.driver=file,file.filename=%1$s.raw
+            """;
+    private static final String QUORUM =
+            "-blockdev quorum,node-name=disk,vote-threshold=1,read-pattern=fifo,children.0=";
+    private static final String SECONDARY =
+            """
+            -blockdev qcow2,node-name=hidden,backing=local,file.driver=file,file.filename=hidden
+            -blockdev qcow2,node-name=active,backing=hidden,file.driver=file,file.filename=active
+            -blockdev replication,node-name=copy,mode=secondary,top-id=disk,file=active
+            -chardev socket,id=in,host=HOST,port=9003,server=on,wait=off
+            -chardev socket,id=out,host=HOST,port=9004,server=on,wait=off
+            -object filter-redirector,id=f1,netdev=net,queue=tx,indev=in,vnet_hdr_support=on
+            -object filter-redirector,id=f2,netdev=net,queue=rx,outdev=out,vnet_hdr_support=on
+            -object filter-rewriter,id=f3,netdev=net,queue=all,vnet_hdr_support=on -incoming defer
+            """;
+    private static final String CAPABILITIES =
+            """
+            migrate_set_capability return-path on
+            migrate_set_capability x-colo on
+            """;
+    private static final String LISTEN =
+            """
+            nbd_server_start HOST:9002
+            nbd_server_add -w local
+            migrate_incoming tcp:HOST:9001
+            """;
+    private static final String CONNECT =
+            """
+            chardev-add socket,id=mirror,host=HOST,port=9003
+            chardev-add socket,id=second,host=HOST,port=9004
+            chardev-add socket,id=first,path=first,server=on,wait=off
+            chardev-add socket,id=first-in,path=first
+            chardev-add socket,id=out,path=out,server=on,wait=off
+            chardev-add socket,id=out-in,path=out
+            object_add filter-mirror,id=f1,netdev=net,queue=tx,outdev=mirror,vnet_hdr_support=on
+            object_add filter-redirector,id=f2,netdev=net,queue=rx,indev=out,vnet_hdr_support=on
+            object_add filter-redirector,id=f3,netdev=net,queue=rx,outdev=first,vnet_hdr_support=on
+            object_add iothread,id=io
+            object_add colo-compare,id=c,primary_in=first-in,secondary_in=second,outdev=out-in,iothread=io,vnet_hdr_support=on
+            migrate_set_parameter max-bandwidth 0
+            migrate_set_parameter x-checkpoint-delay %d
+            migrate -d tcp:HOST:9001
+            """
+                    .formatted(INTERVAL_MILLIS);
+
+    private final Path dir = Files.createTempDirectory("colo");
+    private final List<Process> qemus = new ArrayList<>();
+    private final int memoryMib;
+    private final KernelBoot boot;
+    private final QmpClient primary;
+    private long stoppedAt;
+    private long count;
+    private long early;
+    private long pausedNanos;
+
+    /**
+     * @param image a raw disk, which is copied; empty for a blank one
+     */
+    BareColo(int memoryMib, KernelBoot boot, Optional<Path> image) throws IOException {
+        this.memoryMib = memoryMib;
+        this.boot = boot;
+        try {
+            removeBridge();
+            run(
+                    "ip",
+                    "link",
+                    "add",
+                    BRIDGE,
+                    "address",
+                    "02:00:00:d7:00:01",
+                    "up",
+                    "type",
+                    "bridge");
+            run("ip", "address", "add", HOST + "/24", "dev", BRIDGE);
+            image.ifPresentOrElse(
+                    from -> run("cp", from.toString(), file("a.raw")),
+                    () -> run("truncate", "-s", "64M", file("a.raw")));
+            primary = start("a", QUORUM + "local");
+            run("ip", "link", "set", "colo-a", "up", "master", BRIDGE);
+        } catch (IOException | RuntimeException e) {
+            close();
+            throw e;
+        }
+    }
+
+    private QmpClient start(String name, String options) throws IOException {
+        var command =
+                new ArrayList<>(
+                        List.of(
+                                System.getenv("BELAY_QEMU"),
+                                "-accel",
+                                System.getenv().getOrDefault("BELAY_ACCEL", "tcg"),
+                                "-m",
+                                Integer.toString(memoryMib)));
+        command.addAll(
+                List.of(
+                        "-kernel",
+                        boot.kernel(),
+                        "-initrd",
+                        boot.initrd(),
+                        "-append",
+                        boot.commandLine()));
+        command.addAll(
+                List.of((MACHINE.formatted(name) + options.replace("HOST", HOST)).split("\\s+")));
+        qemus.add(
+                new ProcessBuilder(command)
+                        .directory(dir.toFile())
+                        .redirectError(ProcessBuilder.Redirect.INHERIT)
+                        .start());
+        return Waiting.reply(
+                QmpClient.connect(
+                        dir.resolve(name + ".qmp"), Duration.ofSeconds(30), this, QmpTap.NONE));
+    }
+
+    void enterLockstep() throws IOException {
+        monitor(primary, "stop");
+        run("cp", file("a.raw"), file("b.raw"));
+        run("sync", file("b.raw"));
+        for (var overlay : List.of("hidden", "active")) {
+            run(
+                    System.getenv("BELAY_QEMU_IMG"),
+                    "create",
+                    "-f",
+                    "qcow2",
+                    file(overlay),
+                    Long.toString(Files.size(dir.resolve("a.raw"))));
+        }
+        try (var secondary = start("b", SECONDARY + QUORUM + "copy")) {
+            monitor(secondary, CAPABILITIES + LISTEN);
+        }
+        var remote =
+                QmpClient.arguments()
+                        .put("driver", "replication")
+                        .put("node-name", "remote")
+                        .put("mode", "primary");
+        execute(
+                primary,
+                "blockdev-add",
+                remote.set("file", QemuCommand.nbd("nbd", HOST, 9002, "local")));
+        execute(
+                primary,
+                "x-blockdev-change",
+                QmpClient.arguments().put("parent", "disk").put("node", "remote"));
+        monitor(primary, CAPABILITIES + CONNECT);
+        PairStage.await("checkpoints of bare QEMU", () -> checkpoints().count() > 3);
+    }
+
+    /** The totals so far. Fails if lockstep has ended, which would flatter the figures. */
+    Checkpoints checkpoints() {
+        if (!execute(primary, "query-migrate", QmpClient.arguments())
+                        .path("status")
+                        .asText()
+                        .equals("colo")
+                || !qemus.getLast().isAlive()) {
+            throw new LabException("bare QEMU is not in lockstep");
+        }
+        synchronized (this) {
+            return new Checkpoints(
+                    System.nanoTime() / 1e9,
+                    count,
+                    early,
+                    pausedNanos / 1_000_000,
+                    INTERVAL_MILLIS);
+        }
+    }
+
+    @Override
+    public synchronized void onEvent(String name, JsonNode data) {
+        long now = System.nanoTime();
+        if (name.equals("STOP")) {
+            early += now - stoppedAt < INTERVAL_MILLIS * 0.85e6 ? 1 : 0;
+            stoppedAt = now;
+        } else if (name.equals("RESUME")) {
+            count++;
+            pausedNanos += now - stoppedAt;
+        }
+    }
+
+    @Override
+    public void onClose(String why) {
+        // The next command reports it.
+    }
+
+    private static void monitor(QmpClient qemu, String lines) {
+        for (var line : lines.replace("HOST", HOST).lines().toList()) {
+            var error =
+                    execute(
+                                    qemu,
+                                    "human-monitor-command",
+                                    QmpClient.arguments().put("command-line", line))
+                            .asText();
+            if (!error.isBlank()) {
+                throw new LabException(line + ": " + error);
+            }
+        }
+    }
+
+    private static JsonNode execute(QmpClient qemu, String command, ObjectNode arguments) {
+        return Waiting.reply(qemu.execute(command, arguments, PairStage.PATIENCE));
+    }
+
+    private String file(String name) {
+        return dir.resolve(name).toString();
+    }
+
+    private static void run(String... command) {
+        var result = Tool.run(PairStage.PATIENCE, List.of(command));
+        if (!result.ok()) {
+            throw new LabException(String.join(" ", command) + ": " + result.complaint());
+        }
+    }
+
+    private static void removeBridge() {
+        Tool.run(PairStage.PATIENCE, List.of("ip", "link", "delete", BRIDGE));
+    }
+
+    @Override
+    public void close() throws IOException {
+        qemus.forEach(Process::destroyForcibly);
+        qemus.forEach(qemu -> qemu.onExit().join());
+        removeBridge();
+        Directories.delete(dir);
+    }
+}
