@@ -17,4 +17,9 @@ interface Check {
                 "The check timed out.",
                 "Try again. If the problem persists, check the kernel log: journalctl -k");
     }
+
+    /** Whether the check ends by itself within its own limit, which may exceed the usual one. */
+    default boolean hasOwnLimit() {
+        return false;
+    }
 }

@@ -17,7 +17,8 @@ import java.util.function.Consumer;
  * Runs all checks at once, in bounded time.
  *
  * @param pause how often it is told which checks still run
- * @param pauses after how many of these times the examination is over
+ * @param pauses after how many of these times the examination is over, unless a check with its own
+ *     limit is still running
  */
 record Examination(Duration pause, int pauses) {
     private static final Duration ENDING = Duration.ofMillis(500);
@@ -66,7 +67,9 @@ record Examination(Duration pause, int pauses) {
             Consumer<List<String>> progress)
             throws InterruptedException {
         var all = CompletableFuture.allOf(looks.values().toArray(CompletableFuture[]::new));
-        for (int waited = 0; waited < pauses; waited++) {
+        for (int waited = 0;
+                waited < pauses || unfinished(looks).stream().anyMatch(Check::hasOwnLimit);
+                waited++) {
             try {
                 all.get(pause.toMillis(), TimeUnit.MILLISECONDS);
                 return;

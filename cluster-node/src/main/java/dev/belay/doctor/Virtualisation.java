@@ -46,6 +46,11 @@ record Virtualisation(QemuSettings qemu, Optional<String> onlyWithKvm) implement
                 .toList();
     }
 
+    @Override
+    public boolean hasOwnLimit() {
+        return true;
+    }
+
     private Finding boot(Seen seen) {
         if (!qemu.prefersKvm()) {
             return Finding.poor(

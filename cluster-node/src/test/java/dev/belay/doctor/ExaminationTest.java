@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -121,5 +123,41 @@ class ExaminationTest {
                     assertThat(finding.verdict()).isEqualTo(Finding.Verdict.UNKNOWN);
                     assertThat(finding.fact()).contains("busy", "disk, clock");
                 });
+    }
+
+    @Test
+    void aCheckWithItsOwnLimitIsAwaited() throws InterruptedException {
+        var result = new CompletableFuture<List<Finding>>();
+        var found = List.of(Finding.good("kvm", "It works."));
+        var slow =
+                new Check() {
+                    @Override
+                    public String about() {
+                        return "kvm";
+                    }
+
+                    @Override
+                    public List<Finding> look() {
+                        return result.join();
+                    }
+
+                    @Override
+                    public boolean hasOwnLimit() {
+                        return true;
+                    }
+                };
+        var reports = new AtomicInteger();
+
+        var findings =
+                new Examination(Duration.ofMillis(1), 2)
+                        .of(
+                                List.of(slow),
+                                _ -> {
+                                    if (reports.incrementAndGet() == 5) {
+                                        result.complete(found);
+                                    }
+                                });
+
+        assertThat(findings).isEqualTo(found);
     }
 }
