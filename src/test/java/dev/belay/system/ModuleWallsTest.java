@@ -91,6 +91,9 @@ class ModuleWallsTest {
                         "dev.belay.node..",
                         "dev.belay.config",
                         "dev.belay.doctor..")
+                // The benchmarks' baseline is QEMU without Belay.
+                .and()
+                .doNotHaveFullyQualifiedName("dev.belay.bench.BareColo")
                 .should()
                 .dependOnClassesThat()
                 .resideInAPackage("dev.belay.qemu..")

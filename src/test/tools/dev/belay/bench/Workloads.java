@@ -2,13 +2,11 @@ package dev.belay.bench;
 
 import dev.belay.bench.CostFigures.Sample;
 import dev.belay.bench.WorkloadFigures.Row;
-import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
 import dev.belay.programs.Books;
 import dev.belay.programs.DatabaseReader;
 import dev.belay.programs.DebianGuest;
 import dev.belay.programs.Regulars;
-import dev.belay.qemu.qmp.QmpException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -172,7 +170,7 @@ final class Workloads {
     private void trying(String what, Part part) {
         try {
             part.run();
-        } catch (IOException | LabException | QmpException e) {
+        } catch (IOException | RuntimeException e) {
             failed++;
             plan.progress().say("%s FAILED: %s".formatted(what, e.getMessage()));
         }

@@ -1,7 +1,6 @@
 package dev.belay.lab;
 
-import dev.belay.qemu.host.KvmCheck;
-import dev.belay.qemu.host.QemuSettings;
+import dev.belay.node.LocalKvm;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 
@@ -28,15 +27,7 @@ final class AccelOption {
 
     private static void requireKvm(LabOptions.Progress progress) {
         progress.say("Booting the test guest to check KVM.");
-        var failure =
-                KvmCheck.deviceOpens()
-                        ? KvmCheck.with(
-                                        QemuSettings.program(
-                                                System.getenv().getOrDefault("BELAY_QEMU", ""),
-                                                "qemu-system-x86_64"))
-                                .map(KvmCheck::failure)
-                                .orElse(Optional.of("QEMU or the test guest is missing"))
-                        : Optional.of("/dev/kvm cannot be opened");
+        var failure = LocalKvm.failure();
         if (failure.isPresent()) {
             throw new LabException(
                     failure.get()

@@ -1,0 +1,68 @@
+package dev.belay.qemu;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.node.LocalKvm;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** Real guests on KVM: on this machine's if that works, otherwise on an emulated host's. */
+@Tag("kvm")
+@Timeout(value = 40, unit = TimeUnit.MINUTES)
+class KvmTest {
+    @SuppressWarnings("NullAway.Init")
+    private static Process scenarios;
+
+    @BeforeAll
+    @Timeout(value = 20, unit = TimeUnit.MINUTES)
+    static void start(@TempDir Path dir) throws IOException {
+        var failure = LocalKvm.failure();
+        System.out.println(
+                failure.map("Using an emulated host: "::concat).orElse("Using this machine's KVM"));
+        var builder =
+                new ProcessBuilder(
+                        "../src/test/resources/java-with-kvm.sh",
+                        failure.isPresent() ? dir.toString() : "--here",
+                        "-Dbelay.deep=" + Boolean.getBoolean("belay.deep"),
+                        KvmScenarios.class.getName());
+        builder.environment().put("CLASSPATH", System.getProperty("java.class.path"));
+        scenarios = builder.redirectErrorStream(true).start();
+        // A timeout cannot interrupt a read from a pipe.
+        CompletableFuture.delayedExecutor(90, TimeUnit.MINUTES).execute(scenarios::destroyForcibly);
+        assertThat(result()).isEqualTo("ready");
+    }
+
+    @AfterAll
+    static void stop() {
+        scenarios.destroyForcibly().onExit().join();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void itWorksWithKvm(KvmScenarios.Scenario scenario) throws IOException {
+        System.out.println("Scenario " + scenario);
+        scenarios.outputWriter().append(scenario + "\n").flush();
+
+        assertThat(result()).as(scenario.name()).isEqualTo("passed");
+    }
+
+    private static String result() throws IOException {
+        var output = scenarios.inputReader();
+        for (var line = output.readLine(); line != null; line = output.readLine()) {
+            if (line.startsWith(KvmScenarios.RESULT)) {
+                return line.substring(KvmScenarios.RESULT.length());
+            }
+            System.out.println(line);
+        }
+        return "the scenarios' process exited";
+    }
+}
