@@ -9,7 +9,9 @@ import dev.belay.model.Epoch;
 import dev.belay.model.Level;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.qemu.TestProgram;
 import dev.belay.qemu.disk.LegMarks.Mark;
+import dev.belay.qemu.host.QemuSettingsBuilder;
 import dev.belay.replica.DiskFile;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -24,10 +26,22 @@ class LegInventoryTest {
     private static final VmName VM = new VmName("web");
     private static final Epoch EPOCH = new Epoch(8);
 
+    private static final String IMG =
+            """
+            #!/bin/sh
+            case "$*" in
+              info*.active.*) echo '{"backing-filename": "root.hidden.e8.qcow2", "backing-filename-format": "qcow2"}' ;;
+              info*.hidden.*) echo '{"backing-filename": "root.raw", "backing-filename-format": "raw"}' ;;
+            esac
+            """;
+
     /** Its newest bytes were beside it, as were those of a disk that the VM still has. */
     @Test
     void aVmStartsWithoutADiskThatWasTakenAwayAndRemoved(@TempDir Path dir) throws IOException {
-        var settings = EarlierLegsTest.settings(dir);
+        var settings =
+                QemuSettingsBuilder.builder(EarlierLegsTest.settings(dir))
+                        .img(TestProgram.write(dir.resolve("fake-img"), IMG))
+                        .build();
         var legs = new LegFiles(settings);
         var paths = legs.paths();
         var marks = new LegMarks(paths);
