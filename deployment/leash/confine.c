@@ -135,7 +135,11 @@ static int filter_system_calls(void) {
     struct sock_filter filter[] = {
         LOAD(arch), JUMP(BPF_JEQ, AUDIT_ARCH_X86_64, 1, 0), DENY(ENOSYS),
         LOAD(nr), JUMP(BPF_JGE, __X32_SYSCALL_BIT, 0, 1), DENY(ENOSYS),
-        ON(openat, ASK_BROKER),
+        // Landlock's first version lets a read-only open truncate the file.
+        ON(openat, LOAD(args[2]), BPF_STMT(BPF_ALU | BPF_AND | BPF_K, O_ACCMODE | O_TRUNC),
+                   JUMP(BPF_JEQ, O_RDONLY | O_TRUNC, 1, 0), JUMP(BPF_JEQ, O_ACCMODE | O_TRUNC, 0, 1), DENY(EACCES), ASK_BROKER),
+        ON(open, DENY_FLAG(1, O_TRUNC)),
+        ON(openat2, DENY(ENOSYS)),
         ON(bind, ASK_BROKER),
         ON(connect, ASK_BROKER),
         ON(socket, ONLY_TCP_OR_UNIX_STREAMS),

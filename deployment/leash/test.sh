@@ -360,6 +360,7 @@ confinement_allows_only_what_is_granted() {
   check "a granted file can be read" confined 'open(F, "<", $ARGV[0]) && <F> eq "text\n" or die'
   check "it cannot be written" denied 'open(F, ">>", $ARGV[0])'
   check "it cannot be truncated" denied 'sysopen(F, $ARGV[0], 01000)'
+  check "nor can a file that Landlock lets it read" denied 'sysopen(F, "/dev/urandom", 01000)'
   check "a longer path is not granted" denied 'open(F, "<", "$ARGV[0]/../grants")'
   check "no new process" denied 'defined fork'
   check "no UDP" denied 'socket(U, PF_INET, SOCK_DGRAM, 0)'

@@ -1,5 +1,7 @@
 package dev.belay.qemu;
 
+import dev.belay.model.Level;
+import dev.belay.model.PairPurpose;
 import static dev.belay.qemu.QemuLab.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -223,4 +225,17 @@ class RealConfinementTest {
         assertThat(new Confinement(lab.a.settings, () -> 2).applies()).isFalse();
         assertThat(new Confinement(lab.a.settings, () -> 3).applies()).isTrue();
     }
+
+
+    @Test
+    void aPeersPortsAreRevokedWhenItLeaves() throws Exception {
+        lab.becomes(lab.spec().at(Level.RESTART), PairPurpose.MIRROR);
+        lab.start(lab.a, 1);
+        lab.raise(lab.a, 1, lab.b, 2);
+        get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
+
+        var mirror = ReplicaFiles.of(lab.b.settings.runDir(), lab.spec().name(), new Epoch(2));
+        assertThatThrownBy(() -> connect(lab.qmp(lab.a, 1), mirror)).hasMessageContaining(DENIED);
+    }
+
 }

@@ -38,7 +38,7 @@ public final class UnflushedOverlays {
     /** Makes all past writes durable, and lets future flushes through. May be repeated. Blocks. */
     static void end(Replica replica, LegPaths paths, PairQmp qmp) throws IOException {
         var spec = replica.manifest().spec();
-        if (spec.disks().isEmpty() || !Files.exists(replica.files().unflushed())) {
+        if (spec.disks().isEmpty() || Files.notExists(replica.files().unflushed())) {
             return;
         }
         var overlays = new LinkedHashMap<String, Path>();

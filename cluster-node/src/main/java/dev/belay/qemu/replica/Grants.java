@@ -22,7 +22,8 @@ public record Grants(Path file) {
     private static final Object WRITING = new Object();
 
     public boolean isConfined() {
-        return Files.exists(file);
+        // A failed lookup must not start a process as root.
+        return !Files.notExists(file);
     }
 
     /** Decides whether the process that starts next is confined. If so, it has no grants yet. */
