@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.lab.PartFault;
 import dev.belay.lab.SteadyClient;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
@@ -63,6 +64,20 @@ class UplinkLossTest {
             assertThat(client.seen().isFlawless()).as("%s", client.seen()).isTrue();
         }
         assertThat(guest.bootId()).isEqualTo(boot);
+        cluster.delete(VM);
+    }
+
+    @Test
+    void aSilentUplinkIsBypassedToo() {
+        var guest = cluster.create(VM, TestVm.Disk.SHARED);
+        var server = cluster.server(VM);
+        try (var client = new Chatter(guest.address(), 7)) {
+            client.awaitMore(10);
+            cluster.lab().fail(server, PartFault.UPLINK_SILENT);
+            client.awaitMore(10);
+        } finally {
+            cluster.repair(server);
+        }
         cluster.delete(VM);
     }
 

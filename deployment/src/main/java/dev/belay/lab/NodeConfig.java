@@ -29,6 +29,8 @@ record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
           server { memory-mib = %d }
           # A veth device is not detected as an uplink automatically.
           uplinks { br0 = up0 }
+          # Nodes have no default route, and need a gateway to detect a silent uplink.
+          gateways { br0 = %s }
           fencing.agents {
         %s
           }
@@ -49,6 +51,7 @@ record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
                         quoted(self.clientAddress()),
                         LabPlan.API_PORT,
                         lab.memoryMib(),
+                        quoted(LabPlan.gateway(lab.number())),
                         agents(),
                         quoted(System.getenv().getOrDefault("BELAY_ACCEL", "tcg")),
                         quoted(proofs()),
