@@ -4,12 +4,10 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Optional;
 
 /**
- * The disks that a lab's servers have for their VMs: each an ext4 file system in a sparse file of
- * the server's folder, on a loop device that goes when it is unmounted.
+ * The disks that a lab's servers have for their VMs: one {@link CachedDrive} each.
  *
  * <p>Whatever {@code ip netns exec} starts sees a copy of this machine's mounts. What is mounted
  * later, as after a repair, gets there because the folder with all of these is a shared mount.
@@ -17,19 +15,9 @@ import java.util.Optional;
  * @param lab its folder
  */
 record LabDisks(Path lab) {
-    private static final String SIZE = "64G";
-
-    /**
-     * There are few inodes, as tables for many, which fill up in the background, would take a
-     * gigabyte.
-     */
-    private static final String BYTES_PER_INODE = "4194304";
 
     private static final String FILLER = "filler";
     private static final int FILLINGS = 5;
-
-    /** From this exit code on e2fsck could not mend everything. */
-    private static final int NOT_MENDED = 4;
 
     private Path all() {
         return lab.resolve("disks");
@@ -40,6 +28,7 @@ record LabDisks(Path lab) {
         return all().resolve(server);
     }
 
+    /** A recorded disk, which becomes the contents of the drive. */
     static Path image(Path server) {
         return server.resolve("disk.img");
     }
@@ -48,12 +37,19 @@ record LabDisks(Path lab) {
         return image(lab.resolve(server));
     }
 
+    CachedDrive drive(String server) {
+        return new CachedDrive(
+                lab.resolve(server).resolve("drive.img"),
+                all().resolve("." + server),
+                folder(server));
+    }
+
     private Path whyNone() {
         return lab.resolve("no-disks");
     }
 
     boolean has(String server) {
-        return Files.exists(image(server));
+        return Files.exists(image(server)) || Files.exists(drive(server).image());
     }
 
     // --- Making and removing -------------------------------------------------------------------
@@ -71,10 +67,7 @@ record LabDisks(Path lab) {
             }
             Files.createDirectories(lab.resolve(server));
             share();
-            if (!kept) {
-                make(image(server).toString());
-            }
-            mount(server);
+            drive(server).create(Optional.of(image(server)).filter(Files::exists));
             return Optional.empty();
         } catch (LabException e) {
             if (kept) {
@@ -82,7 +75,8 @@ record LabDisks(Path lab) {
             }
             var why = String.valueOf(e.getMessage());
             note(whyNone(), why);
-            delete(image(server));
+            drive(server).unmount();
+            delete(drive(server).image());
             return Optional.of(why);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -98,25 +92,6 @@ record LabDisks(Path lab) {
             Shell.run("mount", "--make-private", folder);
             Shell.run("mount", "--make-shared", folder);
         }
-    }
-
-    private static void make(String image) {
-        Shell.run("truncate", "--size", SIZE, image);
-        Shell.run(
-                "mkfs.ext4",
-                "-q",
-                "-m",
-                "0",
-                "-i",
-                BYTES_PER_INODE,
-                "-E",
-                "lazy_journal_init=1",
-                image);
-    }
-
-    private void mount(String server) throws IOException {
-        var folder = Files.createDirectories(folder(server)).toString();
-        Shell.run("mount", "-o", "loop,discard", image(server).toString(), folder);
     }
 
     private static boolean isMounted(Path folder) {
@@ -188,6 +163,8 @@ record LabDisks(Path lab) {
                 Shell.attempt(
                         "", "fallocate", "--length", Long.toString(length), filler.toString());
             }
+            // The fault outlasts a power cut.
+            Shell.run("sync", filler.toString());
             var left = store.getUsableSpace();
             if (left > 0) {
                 throw new LabException(
@@ -213,30 +190,6 @@ record LabDisks(Path lab) {
                         .resolve(Path.of(device).getFileName())
                         .resolve("trigger_fs_error"),
                 "injected by the lab");
-    }
-
-    /** Replaces a disk whose file system has failed. What was on it is kept. */
-    void replace(String server) {
-        var image = image(server);
-        Shell.attempt("", "umount", "--lazy", folder(server).toString());
-        try {
-            if (!Shell.run("losetup", "--associated", image.toString()).isBlank()) {
-                // Processes have files open there. With the same file underneath, the kernel would
-                // give us their broken file system again.
-                var copy = image.resolveSibling("disk.img.new");
-                Shell.run("cp", "--sparse=always", image.toString(), copy.toString());
-                Files.move(copy, image, StandardCopyOption.ATOMIC_MOVE);
-            }
-            var check = Shell.attempt("", "e2fsck", "-f", "-y", image.toString());
-            if (check.code() >= NOT_MENDED) {
-                throw new LabException(
-                        "cannot repair the disk on %s: %s%s"
-                                .formatted(server, check.out(), check.err()));
-            }
-            mount(server);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
     }
 
     // --- Files ---------------------------------------------------------------------------------

@@ -13,11 +13,15 @@ record LabFaults(LabHandle lab) {
 
     /**
      * Cuts a node's power: its links drop first, silently, then everything that runs there gets
-     * SIGKILL. Nobody receives a last word from it. Its data folder stays as it is.
+     * SIGKILL. Nobody receives a last word from it. Its VM disk loses what was not flushed.
      *
      * @return when the links were dropped, just before
      */
     Instant kill(String node) {
+        return powerOff(node, false);
+    }
+
+    private Instant powerOff(String node, boolean synced) {
         var state = lab.state();
         var victim = state.node(node);
         if (!lab.isPowered(node)) {
@@ -27,7 +31,15 @@ record LabFaults(LabHandle lab) {
         var at = network.dropLinks(victim);
         lab.processes(node).kill(() -> new PartFaults(lab).letDie(node));
         network.unplug(victim);
-        lab.files(node).markOff();
+        try {
+            if (synced) {
+                Shell.attempt("", "sync", "--file-system", lab.disks().folder(node).toString());
+            } else {
+                new PartFaults(lab).dropUnflushed(node);
+            }
+        } finally {
+            lab.files(node).markOff();
+        }
         return at;
     }
 
@@ -47,7 +59,7 @@ record LabFaults(LabHandle lab) {
                     process.destroy();
                     await(process, SHUTDOWN);
                 });
-        return kill(node);
+        return powerOff(node, true);
     }
 
     /**
@@ -198,6 +210,10 @@ record LabFaults(LabHandle lab) {
             var state = lab.state();
             var known = state.node(node);
             if (!lab.isPowered(node)) {
+                if (lab.processes(node).exists()) {
+                    // A fence agent cut the power.
+                    new PartFaults(lab).dropUnflushed(node);
+                }
                 var booted =
                         lab.store()
                                 .update(

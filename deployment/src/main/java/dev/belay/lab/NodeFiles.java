@@ -164,6 +164,7 @@ record NodeFiles(Path folder) {
             Files.createDirectories(run());
             Files.createDirectories(data());
             Files.writeString(config(), new NodeConfig(lab, node, this).text());
+            Files.writeString(folder.resolve("boot_id"), node.bootId() + "\n");
             install(SUPERVISOR);
             install(FENCE_AGENT);
             install(SYSTEMCTL);

@@ -1,8 +1,10 @@
 package dev.belay.lab;
 
 import dev.belay.lab.PartFault.Part;
+import java.nio.file.Files;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 
 /** Breaks single parts of a lab's nodes, and mends them. */
@@ -80,7 +82,7 @@ final class PartFaults {
 
     private void end(String node, PartFault fault) {
         switch (fault) {
-            case DISK_ERROR, DISK_READ_ONLY -> disks.replace(node);
+            case DISK_ERROR, DISK_READ_ONLY -> disks.drive(node).repair();
             case DISK_HANG -> disks.thaw(node);
             case DISK_FULL -> disks.makeRoom(node);
             case UPLINK_CARRIER, UPLINK_SILENT -> network().mendUplink(lab.state().node(node));
@@ -95,6 +97,22 @@ final class PartFaults {
     void letDie(String node) {
         if (lab.broken(node).all().contains(PartFault.DISK_HANG)) {
             disks.thaw(node);
+        }
+    }
+
+    /**
+     * Drops the unflushed writes on the node's VM disk, unless that has failed and must stay so.
+     */
+    void dropUnflushed(String node) {
+        var broken = lab.broken(node);
+        synchronized (broken.monitor(Part.DISK)) {
+            if (Files.exists(disks.drive(node).image())
+                    && Collections.disjoint(
+                            broken.all(),
+                            List.of(PartFault.DISK_ERROR, PartFault.DISK_READ_ONLY))) {
+                disks.thaw(node);
+                disks.drive(node).cutPower();
+            }
         }
     }
 

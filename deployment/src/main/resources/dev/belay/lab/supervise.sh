@@ -14,6 +14,9 @@ renice -n -15 -p $$ >/dev/null 2>&1
 mkdir -p /run/wireguard "$folder/run/wireguard"
 mount --bind "$folder/run/wireguard" /run/wireguard
 
+# Each power-on is a new boot, also for code that asks the kernel.
+mount --bind "$folder/boot_id" /proc/sys/kernel/random/boot_id
+
 # Its own systemctl, beside this file.
 PATH=$folder:$PATH
 

@@ -123,6 +123,25 @@ class PartFaultTest extends StandInLabs {
     }
 
     @Test
+    void aPowerCutDropsUnflushedWritesAndChangesTheBootId() throws IOException {
+        try (var lab = Lab.up(options(NAME))) {
+            var boot = inNode(lab, "cat /proc/sys/kernel/random/boot_id");
+            try (var disk = open(lab)) {
+                write(disk, 0, 'a');
+                disk.force(true);
+                write(disk, 0, 'b');
+            }
+
+            lab.kill("alpha");
+            lab.start("alpha");
+            lab.awaitReady(PATIENCE);
+
+            assertThat(inNode(lab, "head -c 1 " + file(lab))).isEqualTo("a");
+            assertThat(inNode(lab, "cat /proc/sys/kernel/random/boot_id")).isNotEqualTo(boot);
+        }
+    }
+
+    @Test
     void aFullDiskTakesNothingNew() throws IOException {
         try (var lab = Lab.up(options(NAME));
                 var disk = open(lab)) {
