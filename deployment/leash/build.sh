@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds belay-leash into the cache, once for each state of its source, and prints its path.
+# Builds belay-leash and belay-seek.so into the cache, once for each state of their source. Prints the former's path.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 # shellcheck source-path=SCRIPTDIR source=../setup/lib.sh
@@ -13,7 +13,8 @@ main() {
     "$here/../setup/packages.sh"
     staging
     quietly "compiling the watchdog" "$belay_cache/leash.log" \
-      gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -pthread -o "$belay_staging/belay-leash" "$here"/*.c
+      gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -pthread -o "$belay_staging/belay-leash" "$here"/{leash,confine,broker}.c
+    gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-seek.so" "$here/seek.c"
     chmod 755 "$belay_staging"
     publish "$belay_staging" "$place"
   fi

@@ -105,6 +105,7 @@ copy_parts() {
   cp -a "${qemu%/bin/*}" "$home/qemu"
   name_qemu >"$home/qemu/build"
   cp "$leash" "$home/leash"
+  cp "${leash%/*}/belay-seek.so" "$home/"
   cp "$guest"/{vmlinux,vmlinuz,initrd} "$home/guest/"
   sed "s|/opt/belay|/usr/lib/belay|g" "$root/deployment/package/vm.yaml" >"$home/guest/vm.yaml"
   cp -r "$root/target/lib" "$home/lib"
@@ -197,7 +198,7 @@ needed_libc() {
 set_apart() { # <Belay's folder>
   local part
   mkdir "$1/dist"
-  for part in belay belay.aot clock.so command.aot java leash lib parts qemu speaks tools version; do mv "$1/$part" "$1/dist/"; done
+  for part in belay belay.aot belay-seek.so clock.so command.aot java leash lib parts qemu speaks tools version; do mv "$1/$part" "$1/dist/"; done
   install -m 755 "$root/deployment/package/front" "$1/belay"
 }
 

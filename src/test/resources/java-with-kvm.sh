@@ -13,7 +13,7 @@ java=("$JAVA_HOME/bin/java" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 --enable-na
 BELAY_QEMU=$("$here/../../../deployment/setup/qemu.sh" --private)
 export BELAY_QSD=${BELAY_QEMU%/*}/qemu-storage-daemon
 IFS=: read -ra paths <<<"$CLASSPATH"
-paths+=("$JAVA_HOME" "${BELAY_QEMU%/bin/*}" "$BELAY_LEASH" "$BELAY_GUEST_KERNEL" "$BELAY_GUEST_INITRD")
+paths+=("$JAVA_HOME" "${BELAY_QEMU%/bin/*}" "${BELAY_LEASH%/*}" "$BELAY_GUEST_KERNEL" "$BELAY_GUEST_INITRD")
 export BELAY_QEMU_IMG=${BELAY_QEMU%/*}/qemu-img
 mkdir -p "$1/payload/files" "$1/payload/links"
 for path in "${paths[@]}"; do

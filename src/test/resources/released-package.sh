@@ -8,7 +8,7 @@ tree=$3.tree
 home=$tree/usr/lib/belay
 version=0.2.0~snapshot202612260000
 cp -al "$2" "$tree"
-rm -rf "$home"/{belay,parts,version,speaks} "$home"/*.aot "$home"/lib/belay-*
+rm -rf "$home"/{belay,belay-seek.so,parts,version,speaks} "$home"/*.aot "$home"/lib/belay-*
 mkdir "$home/dist" "$tree/DEBIAN"
 mv "$home"/{clock.so,java,leash,lib,qemu} "$home/dist/"
 cp "$released"/jars/* "$home/dist/lib/"
