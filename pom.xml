@@ -132,6 +132,12 @@
         <artifactId>bcprov-jdk18on</artifactId>
         <version>1.87</version>
       </dependency>
+      <!-- Native XXH64 for comparing disks. The JDK's hashes are slow without the optimizing compiler, which nodes omit. -->
+      <dependency>
+        <groupId>at.yawk.lz4</groupId>
+        <artifactId>lz4-java</artifactId>
+        <version>1.14.1</version>
+      </dependency>
       <!-- Metrics in Prometheus' own form, with its rules for names and labels. -->
       <dependency>
         <groupId>io.prometheus</groupId>

@@ -41,7 +41,12 @@ final class LabCluster implements TestedCluster {
             List.of(
                     TestVm.of("plain").withDisk(TestVm.Disk.SHARED),
                     TestVm.of("parts").withLevel("COMPONENT").withDisk(TestVm.Disk.MIRRORED),
-                    TestVm.of("twin").withLevel("SYSTEM").withDisk(TestVm.Disk.MIRRORED));
+                    TestVm.of("twin").withLevel("SYSTEM").withDisk(TestVm.Disk.MIRRORED),
+                    TestVm.of("fast-shared").withDisk(TestVm.Disk.SHARED).withFastPath(true),
+                    TestVm.of("fast-mirror")
+                            .withLevel("COMPONENT")
+                            .withDisk(TestVm.Disk.MIRRORED)
+                            .withFastPath(true));
 
     private static final Duration ALL_BACK = Duration.ofSeconds(30);
 
@@ -120,6 +125,8 @@ final class LabCluster implements TestedCluster {
             var programs = withPrograms ? List.of(programs(lab, progress)) : List.<Guest>of();
             var small =
                     VMS.stream()
+                            // The last release has no fast path.
+                            .filter(vm -> !vm.fastPath() || installations.isEmpty())
                             .map(vm -> lab.vm(vm.withAwait(PATIENCE)))
                             .map(vm -> new Guest(vm.name(), vm.address()));
             return new LabCluster(

@@ -14,6 +14,8 @@ import java.util.Optional;
  * @param sizeMiB least size of an EPHEMERAL or MIRRORED disk; 0: as large as the image or file
  * @param readOnly the guest cannot write it, so that several VMs may have it; SHARED and LOCAL only
  * @param bus how the guest sees it
+ * @param fastPath QEMU opens the local file itself, bypassing the storage daemon
+ * @param preallocate each copy reserves its full size; MIRRORED only
  */
 public record DiskSpec(
         String name,
@@ -22,7 +24,9 @@ public record DiskSpec(
         String format,
         int sizeMiB,
         boolean readOnly,
-        DiskBus bus) {
+        DiskBus bus,
+        boolean fastPath,
+        boolean preallocate) {
     /**
      * The flash memory of a VM with Secure Boot. As a mirrored disk it is copied, saved and kept
      * with the others. Without an image it begins as the one that came with its server's UEFI.
@@ -53,6 +57,26 @@ public record DiskSpec(
         this(name, kind, path, format, sizeMiB, readOnly, DiskBus.VIRTIO);
     }
 
+    /** A thin disk on the default path. */
+    public DiskSpec(
+            String name,
+            DiskKind kind,
+            Optional<String> path,
+            String format,
+            int sizeMiB,
+            boolean readOnly,
+            DiskBus bus) {
+        this(name, kind, path, format, sizeMiB, readOnly, bus, false, false);
+    }
+
+    public DiskSpec withFastPath(boolean wanted) {
+        return new DiskSpec(name, kind, path, format, sizeMiB, readOnly, bus, wanted, preallocate);
+    }
+
+    public DiskSpec withPreallocate(boolean wanted) {
+        return new DiskSpec(name, kind, path, format, sizeMiB, readOnly, bus, fastPath, wanted);
+    }
+
     /** Whether the guest writes into the file at {@code path} itself. */
     public boolean writesToPath() {
         return !kind.isMade() && !readOnly;
@@ -63,18 +87,28 @@ public record DiskSpec(
     }
 
     public DiskSpec withFormat(String found) {
-        return new DiskSpec(name, kind, path, found, sizeMiB, readOnly, bus);
+        return new DiskSpec(name, kind, path, found, sizeMiB, readOnly, bus, fastPath, preallocate);
     }
 
     public DiskSpec withPath(String other) {
-        return new DiskSpec(name, kind, Optional.of(other), format, sizeMiB, readOnly, bus);
+        return new DiskSpec(
+                name,
+                kind,
+                Optional.of(other),
+                format,
+                sizeMiB,
+                readOnly,
+                bus,
+                fastPath,
+                preallocate);
     }
 
     public DiskSpec withSizeMiB(int size) {
-        return new DiskSpec(name, kind, path, format, size, readOnly, bus);
+        return new DiskSpec(name, kind, path, format, size, readOnly, bus, fastPath, preallocate);
     }
 
     public DiskSpec withoutPath() {
-        return new DiskSpec(name, kind, Optional.empty(), "raw", sizeMiB, readOnly, bus);
+        return new DiskSpec(
+                name, kind, Optional.empty(), "raw", sizeMiB, readOnly, bus, fastPath, preallocate);
     }
 }

@@ -107,6 +107,14 @@ public record VmSpec(
         return disks.stream().anyMatch(disk -> disk.kind() == DiskKind.MIRRORED);
     }
 
+    public boolean usesFastPath() {
+        return disks.stream().anyMatch(DiskSpec::fastPath);
+    }
+
+    public boolean usesVhost() {
+        return nics.stream().anyMatch(NicSpec::vhost);
+    }
+
     public boolean hasVapic() {
         return vapic.orElse(true);
     }

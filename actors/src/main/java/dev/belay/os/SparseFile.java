@@ -9,9 +9,9 @@ import java.lang.invoke.MethodHandle;
 import java.nio.file.Path;
 import java.util.BitSet;
 
-/** Tells where a file with holes holds anything, as Java does not. */
+/** Finds and fills the holes of a file, which Java cannot. */
 public final class SparseFile {
-    private static final int O_RDONLY_CLOEXEC = 0x80000;
+    private static final int O_CLOEXEC = 0x80000;
     private static final int SEEK_DATA = 3;
 
     private static final MethodHandle OPEN =
@@ -29,20 +29,57 @@ public final class SparseFile {
                             ValueLayout.JAVA_LONG,
                             ValueLayout.JAVA_INT));
 
+    private static final int O_WRONLY = 1;
+    private static final int EOPNOTSUPP = 95;
+    private static final MethodHandle FALLOCATE =
+            KernelCall.of(
+                    "fallocate",
+                    FunctionDescriptor.of(
+                            ValueLayout.JAVA_INT,
+                            ValueLayout.JAVA_INT,
+                            ValueLayout.JAVA_INT,
+                            ValueLayout.JAVA_LONG,
+                            ValueLayout.JAVA_LONG));
+
     private SparseFile() {}
+
+    private interface Work<T> {
+        T with(int descriptor, MemorySegment state) throws Throwable;
+    }
+
+    /**
+     * Reserves space for the holes in a range. Returns false if the file system does not support
+     * that.
+     */
+    public static boolean allocate(Path file, long offset, long length) throws IOException {
+        return open(
+                file,
+                O_WRONLY,
+                (opened, state) -> {
+                    int result = (int) FALLOCATE.invokeExact(state, opened, 0, offset, length);
+                    if (result != 0 && KernelCall.error(state) != EOPNOTSUPP) {
+                        throw failed("preallocated", file, state);
+                    }
+                    return result == 0;
+                });
+    }
 
     /** The numbers of the chunks that are not all hole. */
     public static BitSet data(Path file, long chunk) throws IOException {
+        return open(file, 0, (opened, state) -> chunks(file, opened, chunk, state));
+    }
+
+    private static <T> T open(Path file, int mode, Work<T> work) throws IOException {
         return KernelCall.run((arena, state) -> {
             int opened =
                     (int)
                             OPEN.invokeExact(
-                                    state, arena.allocateFrom(file.toString()), O_RDONLY_CLOEXEC);
+                                    state, arena.allocateFrom(file.toString()), mode | O_CLOEXEC);
             if (opened < 0) {
                 throw failed("opened", file, state);
             }
             try {
-                return chunks(file, opened, chunk, state);
+                return work.with(opened, state);
             } finally {
                 int _ = KernelCall.close(state, opened);
             }

@@ -3,6 +3,7 @@ package dev.belay.replica;
 import dev.belay.cluster.QemuBuilds;
 import dev.belay.decision.Qemu;
 import dev.belay.decision.backup.BackupJob;
+import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import java.time.Duration;
@@ -75,4 +76,10 @@ public interface ServerLook {
      * whole, as far as that is known; quick, any thread.
      */
     Map<VmName, Duration> copies();
+
+    /**
+     * Compares a running VM's disk copies. Ask the mirror or secondary first, which only prepares
+     * and returns an empty line. The primary's line reports progress and the result.
+     */
+    CompletionStage<GuestLine> verify(RunRight replica, boolean repair);
 }

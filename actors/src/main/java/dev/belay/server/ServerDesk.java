@@ -164,6 +164,15 @@ public final class ServerDesk {
         }
     }
 
+    /** See {@link ServerLook#verify}. */
+    public record VerifyDisks(RunRight replica, boolean repair, ActorRef<GuestOpened> replyTo)
+            implements ServerNode.Question {
+        @Override
+        public void answer(Facts facts) {
+            opened(facts.look().verify(replica, repair), replyTo, facts);
+        }
+    }
+
     /** Which images of the cluster are here? */
     public record ListImages(ActorRef<ImagesListed> replyTo) implements ServerNode.Question {
         @Override

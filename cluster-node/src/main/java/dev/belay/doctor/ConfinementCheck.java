@@ -47,7 +47,9 @@ record ConfinementCheck(QemuSettings settings) implements Check {
                             : "Confinement needs Linux 5.13 or later with Landlock, and a QEMU that every user can run. See security.md in the manual.");
         }
         return unconfined.isEmpty()
-                ? Finding.good(ABOUT, "QEMU and the storage daemon can run unprivileged and sandboxed, and none is running as root.")
+                ? Finding.good(
+                        ABOUT,
+                        "QEMU and the storage daemon can run unprivileged and sandboxed, and none is running as root.")
                 : Finding.poor(
                         ABOUT,
                         "These VMs or their mirrors were started unconfined and still run as root: %s."

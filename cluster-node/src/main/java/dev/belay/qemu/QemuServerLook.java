@@ -3,6 +3,7 @@ package dev.belay.qemu;
 import dev.belay.cluster.QemuBuilds;
 import dev.belay.decision.Qemu;
 import dev.belay.decision.backup.BackupJob;
+import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.Waiting;
@@ -43,6 +44,7 @@ final class QemuServerLook implements ServerLook {
     private final CompletableFuture<List<String>> firstProblems = new CompletableFuture<>();
 
     private final Backups backups;
+    private final Verifications verifications;
     private final AtomicBoolean looked = new AtomicBoolean();
 
     QemuServerLook(SharedParts shared, InstalledQemu installed, Pairs pairs, PairRaises raises) {
@@ -53,6 +55,7 @@ final class QemuServerLook implements ServerLook {
         this.pairs = pairs;
         this.backups = new Backups(shared, pairs);
         this.raises = raises;
+        this.verifications = new Verifications(shared, pairs);
     }
 
     /**
@@ -222,5 +225,14 @@ final class QemuServerLook implements ServerLook {
     @Override
     public Map<VmName, Duration> copies() {
         return raises.left();
+    }
+
+    @Override
+    public CompletionStage<GuestLine> verify(RunRight replica, boolean repair) {
+        return shared.work()
+                .inTurn(
+                        "verify " + replica,
+                        replica.vm(),
+                        () -> verifications.begin(replica, repair));
     }
 }

@@ -32,6 +32,7 @@ import dev.belay.qemu.replica.ReplicaAccess;
 import dev.belay.qemu.replica.ReplicaFiles.Role;
 import dev.belay.qemu.replica.SeedMedium;
 import dev.belay.qemu.replica.StorageDaemon;
+import dev.belay.qemu.replica.StuckQemu;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
@@ -101,7 +102,7 @@ final class ReplicaStart {
         this.replica = replica;
         this.lease = lease;
         this.checkAborted = checkAborted;
-        this.disks = new DiskFiles(settings);
+        this.disks = new DiskFiles(settings, clusterVersion);
         this.access = new ReplicaAccess(settings, replica);
         this.confinement = confinement;
         this.clusterVersion = clusterVersion;
@@ -131,6 +132,7 @@ final class ReplicaStart {
             Files.createDirectories(replica.files().dir());
             // Write the manifest first, so that crash recovery can find anything created below.
             replica.record(replica.manifest());
+            StuckQemu.refuseWhileAlive(replica.files());
             confined = confinement.applies();
             steps.take();
         } catch (IOException | RuntimeException | Error e) {
@@ -172,6 +174,8 @@ final class ReplicaStart {
                                 (all, epoch) -> disks.prepare(all, epoch, past),
                                 all(spec),
                                 past.ran() && !DiskFiles.shared(spec).isEmpty());
+                        new StorageDaemon(settings, replica.storageQmp())
+                                .handOver(right, spec, all(spec));
                     }
                 },
                 () -> connectNetwork(spec));

@@ -21,8 +21,10 @@ import dev.belay.qemu.replica.ReplicaFiles;
 import dev.belay.replica.Fitness;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -158,6 +160,9 @@ public final class SpecCheck {
                                             + " To start an existing VM without it, run: belay vm eject %s %s."
                                                     .formatted(spec.name(), drive.name())));
         }
+        if (spec.usesVhost()) {
+            requireVhost(problems);
+        }
         for (var nic : spec.nics()) {
             if (!Taps.isBridge(nic.bridge())) {
                 problems.add(
@@ -210,6 +215,16 @@ public final class SpecCheck {
             }
         }
         return new Fitness(problems, warnings, Map.of());
+    }
+
+    /** Opening the device also loads its module. */
+    private static void requireVhost(List<String> problems) {
+        try {
+            FileChannel.open(Path.of("/dev/vhost-net"), StandardOpenOption.WRITE).close();
+        } catch (IOException _) {
+            problems.add(
+                    "This server cannot open /dev/vhost-net. Run modprobe vhost_net (in Docker, also add --device /dev/vhost-net), or remove vhost from the VM's NICs.");
+        }
     }
 
     private void checkFirmware(VmSpec spec, List<String> problems, List<String> warnings) {

@@ -23,6 +23,10 @@ import java.util.stream.Collectors;
  * here by itself.
  */
 public final class SpecFields {
+    /** Flags of the VM, its disks and its NICs that 0.2.0 does not know. */
+    public static final List<String> OMITTED_WHEN_OFF =
+            List.of("secureBoot2023", "fastPath", "preallocate", "vhost");
+
     /** The fields of a VM that does not exist: the same names, and nothing in them. */
     private static final ObjectNode NONE = empty(of(VmSpec.of(new VmName("none"), 0)));
 
@@ -56,8 +60,12 @@ public final class SpecFields {
         if (spec.vapic().isEmpty()) {
             fields.remove("vapic");
         }
-        if (!spec.secureBoot2023()) {
-            fields.remove("secureBoot2023");
+        for (var flag : OMITTED_WHEN_OFF) {
+            for (var owner : fields.findParents(flag)) {
+                if (!owner.path(flag).asBoolean()) {
+                    ((ObjectNode) owner).remove(flag);
+                }
+            }
         }
         return fields;
     }

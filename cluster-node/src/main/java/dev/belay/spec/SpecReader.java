@@ -290,8 +290,18 @@ public final class SpecReader {
                     "allowed only for a shared or local disk; %s %s disk is private to the VM, and its image is never modified"
                             .formatted(article(kind), word(kind)));
         }
+        boolean fastPath = disk.flag("fastPath", false);
+        if (fastPath && bus == DiskBus.FLASH) {
+            disk.fault("fastPath", "not allowed for the Secure Boot disk");
+        }
+        boolean preallocate = disk.flag("preallocate", false);
+        if (preallocate && kind != DiskKind.MIRRORED) {
+            disk.fault(
+                    "preallocate",
+                    "allowed only for a mirrored disk; to preallocate your own raw file, use fallocate");
+        }
         disk.refuseOthers();
-        return new DiskSpec(name, kind, where, format, size, readOnly, bus);
+        return new DiskSpec(name, kind, where, format, size, readOnly, bus, fastPath, preallocate);
     }
 
     private static int size(Fields disk, DiskKind kind, boolean file) {
@@ -361,8 +371,12 @@ public final class SpecReader {
                                     "an IP address like 192.0.2.7 or 2001:db8::7",
                                     Addresses::isIp);
                     var model = nic.choice("model", Choice.CARD_MODEL).orElse(CardModel.VIRTIO);
+                    boolean vhost = nic.flag("vhost", false);
+                    if (vhost && model != CardModel.VIRTIO) {
+                        nic.fault("vhost", "requires model: virtio");
+                    }
                     nic.refuseOthers();
-                    return new NicSpec(bridge, mac, address, model);
+                    return new NicSpec(bridge, mac, address, model, vhost);
                 });
     }
 

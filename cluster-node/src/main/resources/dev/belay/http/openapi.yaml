@@ -339,6 +339,27 @@ paths:
         '409': {$ref: '#/components/responses/Conflict'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/verify:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    post:
+      tags: [VMs]
+      operationId: verifyVm
+      x-role: operator
+      summary: Compare and repair a running VM's disk copies
+      description: >-
+        The response streams JSON lines: percent for progress, then either done with the result, or error. Closing the
+        connection cancels the comparison. A repair resyncs the differences from the VM's own server, and the VM is
+        unprotected meanwhile.
+      parameters:
+        - {name: repair, in: query, description: Set to false to only report differences, schema: {type: boolean, default: true}}
+      responses:
+        '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/VerifyStep'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
   /vms/{name}/backup/plan:
     parameters: [{$ref: '#/components/parameters/vm'}]
     put:
@@ -1237,6 +1258,8 @@ components:
         sizeMiB: {allOf: [{$ref: '#/components/schemas/Size'}], description: Size of an ephemeral or mirrored disk. Must not be smaller than its image}
         readOnly: {type: boolean, default: false, description: For shared and local disks. Several VMs can use the same read-only disk}
         bus: {type: string, description: 'virtio (default), or sata for guests without virtio drivers. flash is reserved for the disk that Belay adds for Secure Boot'}
+        fastPath: {type: boolean, default: false, description: QEMU opens the local file directly. Not available at level system}
+        preallocate: {type: boolean, default: false, description: Reserve the full size of a mirrored disk on both servers}
     Delivery:
       type: object
       required: [way, fault, said]
@@ -1327,6 +1350,18 @@ components:
         mountPoint: {type: string, description: Mount point of the file system that holds the backup}
         fileSystem: {type: string, description: Type and source of that file system}
         removed: {type: array, items: {type: string}, description: Names of the older backups that were removed}
+    VerifyStep:
+      type: object
+      required: [done]
+      properties:
+        done: {type: boolean}
+        percent: {type: integer, format: int32, description: Progress}
+        warning: {type: string, description: Sent when a repair begins}
+        error: {type: string, description: Why the verification failed}
+        server: {type: string, description: The server that runs the VM}
+        peer: {type: string, description: The server with the other copy}
+        differingBytes: {type: object, additionalProperties: {type: integer, format: int64}, description: 'A lower bound for each disk, in whole sectors. 0 means identical'}
+        repaired: {type: boolean, description: Whether differences were found and the resync has completed}
     CloudInitWish:
       type: object
       description: 'cloud-init configuration for the first boot, up to 16 KiB'
@@ -1359,6 +1394,7 @@ components:
         mac: {type: string, description: Derived from the VM name by default}
         address: {type: string, description: For display only. It is not configured in the guest}
         model: {type: string, description: 'virtio (default), e1000e, e1000 or rtl8139'}
+        vhost: {type: boolean, default: false, description: Use vhost-net for a virtio NIC. Not available at level system}
     Adjustment:
       type: object
       description: Omitted fields are left unchanged.
@@ -1487,6 +1523,8 @@ components:
         sizeMiB: {type: integer, format: int32, description: 0 means the size of the file or image}
         readOnly: {type: boolean, description: Whether the disk is read-only for the guest}
         bus: {type: string, enum: [VIRTIO, SATA, FLASH], description: FLASH is used for the uefi-variables disk that Belay adds for Secure Boot}
+        fastPath: {type: boolean, description: Present only if true}
+        preallocate: {type: boolean, description: Present only if true}
     Cdrom:
       type: object
       required: [name, image]
@@ -1523,6 +1561,7 @@ components:
         mac: {type: string}
         address: {type: string, nullable: true}
         model: {type: string, enum: [VIRTIO, E1000E, E1000, RTL8139]}
+        vhost: {type: boolean, description: Present only if true}
     Lockstep:
       type: object
       nullable: true

@@ -191,7 +191,11 @@ class OpenApiTest {
                 Arrays.stream(type.getRecordComponents()).map(RecordComponent::getName).toList();
 
         assertThat(properties(name)).containsExactlyElementsOf(fields);
-        assertThat(texts(schema(name).path("required"))).containsExactlyElementsOf(fields);
+        assertThat(texts(schema(name).path("required")))
+                .containsExactlyElementsOf(
+                        fields.stream()
+                                .filter(field -> !SpecFields.OMITTED_WHEN_OFF.contains(field))
+                                .toList());
     }
 
     /** Exactly what may be absent there is null. */

@@ -6,14 +6,15 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.model.Firmware;
 import dev.belay.model.Level;
+import dev.belay.model.NicSpec;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.VmSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.KvmCheck;
 import dev.belay.qemu.host.QemuSettingsBuilder;
+import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.GuestCpu;
 import dev.belay.replica.ReplicaEvent;
-import dev.belay.replica.StopMode;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -37,6 +38,7 @@ final class KvmScenarios {
         MIRROR,
         MIGRATION,
         WATCHDOG,
+        VHOST_AND_FAST_PATH,
         TAKEOVER,
         TWO_VCPUS,
         UEFI
@@ -100,7 +102,23 @@ final class KvmScenarios {
             // With the hardware of a VM from an earlier release.
             case MIGRATION ->
                     withGuest(lab.spec().at(Level.RESTART), PairPurpose.MIGRATION, this::migration);
-            case WATCHDOG -> withGuest(spec, PairPurpose.LOCKSTEP, this::watchdog);
+            case WATCHDOG -> withGuest(spec, PairPurpose.LOCKSTEP, () -> watchdog(1));
+            case VHOST_AND_FAST_PATH -> {
+                var nic = spec.nics().getFirst();
+                withGuest(
+                        spec.at(Level.COMPONENT)
+                                .withDisks(List.of(PairLab.disk("root").withFastPath(true)))
+                                .withNics(
+                                        List.of(
+                                                new NicSpec(
+                                                        nic.bridge(),
+                                                        nic.mac(),
+                                                        nic.address(),
+                                                        nic.model(),
+                                                        true))),
+                        PairPurpose.MIGRATION,
+                        this::vhost);
+            }
             case TAKEOVER ->
                     withGuest(
                             spec.withScreen(Optional.of(true)),
@@ -169,23 +187,44 @@ final class KvmScenarios {
     }
 
     private void mirror() throws Exception {
-        pair(lab.a, 1, lab.b, 2);
+        lab.pair(lab.a, 1, lab.b, 2);
         awaitReplies();
         long acknowledged = clients.getLast().total();
-        stop(lab.a, 1);
+        lab.kill(lab.a, 1);
         lab.start(lab.b, 3);
         assertConfinedKvm(lab.b, 3);
         assertThat(lab.records()).isGreaterThanOrEqualTo(acknowledged);
     }
 
     private void migration() throws Exception {
-        pair(lab.a, 1, lab.b, 2);
-        stop(lab.a, 1);
+        lab.pair(lab.a, 1, lab.b, 2);
+        lab.kill(lab.a, 1);
         continueAlone(lab.b, 2, 1);
     }
 
-    private void watchdog() throws Exception {
-        var qemu = lab.qemu(lab.a, 1);
+    private void vhost() throws Exception {
+        migration();
+        lab.pair(lab.b, 2, lab.a, 3);
+        lab.kill(lab.b, 2);
+        continueAlone(lab.a, 3, 2);
+        var nic =
+                lab.qmp(lab.a, 3)
+                        .run(
+                                "x-query-virtio-status",
+                                QmpClient.arguments()
+                                        .put("path", "/machine/peripheral/e0/virtio-backend"));
+        assertThat(nic.path("vhost-started").asBoolean()).isTrue();
+
+        // The packet filter sees vhost's output: with the rules of level system, it drops IPv6.
+        await().atMost(PATIENCE).until(() -> lab.answersIpv6(Duration.ofSeconds(1)));
+        lab.a.hypervisor().pairs().levelIs(lab.right(3), Level.SYSTEM);
+        await().atMost(PATIENCE).until(() -> !lab.answersIpv6(Duration.ofSeconds(1)));
+        awaitReplies();
+        watchdog(3);
+    }
+
+    private void watchdog(int epoch) throws Exception {
+        var qemu = lab.qemu(lab.a, epoch);
         lab.a.stopRenewing();
         await().atMost(PATIENCE)
                 .until(() ->
@@ -230,14 +269,9 @@ final class KvmScenarios {
         }
     }
 
-    private void pair(QemuLab from, int own, QemuLab to, int other) {
-        lab.raise(from, own, to, other);
-        get(to.hypervisor().pairs().inLockstep(lab.right(other), lab.right(own)));
-    }
-
     private void lockstep(QemuLab from, int own, QemuLab to, int other)
             throws InterruptedException {
-        pair(from, own, to, other);
+        lab.pair(from, own, to, other);
         await().atMost(PATIENCE).until(() -> from.hypervisor().checkpoints(lab.right(own)) >= 3);
         awaitReplies();
     }
@@ -252,12 +286,5 @@ final class KvmScenarios {
         get(on.hypervisor().pairs().goSolo(lab.right(winner), lab.right(loser)));
         assertConfinedKvm(on, winner);
         awaitReplies();
-    }
-
-    private void stop(QemuLab on, int epoch) {
-        get(
-                on.hypervisor()
-                        .replicas()
-                        .stop(lab.right(epoch).vm(), lab.right(epoch).epoch(), StopMode.KILL));
     }
 }

@@ -1,5 +1,8 @@
 package dev.belay.qemu;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
 import dev.belay.decision.CopyStage;
 import dev.belay.decision.Past;
 import dev.belay.decision.VmInput.Timing;
@@ -15,11 +18,14 @@ import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.pair.PairQmp;
 import dev.belay.qemu.replica.Manifest;
 import dev.belay.qemu.replica.ReplicaFiles;
+import dev.belay.replica.StopMode;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 
@@ -140,6 +146,60 @@ final class PairLab implements AutoCloseable {
                         right(other),
                         at,
                         (CopyStage stage, Integer percent) -> progress.add(stage + " " + percent));
+    }
+
+    /** The VM gets a shell, and this as its second disk, /dev/vdb. */
+    void withDataDisk(DiskSpec data, PairPurpose next) {
+        becomes(
+                spec.withBoot(boot(spec, "belay.shell=10"))
+                        .withDisks(List.of(disk("root").withFastPath(data.fastPath()), data))
+                        .at(next == PairPurpose.LOCKSTEP ? Level.SYSTEM : Level.RESTART),
+                next);
+    }
+
+    void inGuest(String script) throws IOException {
+        assertThat(
+                        a.ask(
+                                GUEST,
+                                10,
+                                "(%s) </dev/null >/tmp/out 2>&1 && echo ok || xargs </tmp/out"
+                                        .formatted(script),
+                                Duration.ofMinutes(2)))
+                .as(script)
+                .isEqualTo("ok");
+    }
+
+    /** Eight writers each cycle through their own part of /dev/vdb, and never flush. */
+    void startWriters(int blocksEach) throws IOException {
+        inGuest(
+                "for n in 0 1 2 3 4 5 6 7; do while dd if=/dev/urandom of=/dev/vdb bs=4k oflag=direct conv=notrunc seek=$((n * %1$d)) count=%1$d; do :; done 2>/dev/null & done"
+                        .formatted(blocksEach));
+    }
+
+    void awaitWrites(QemuLab on, int epoch, int count) {
+        Callable<Long> written =
+                () -> qmp(on, epoch).run("query-blockstats").at("/1/stats/wr_operations").asLong();
+        var patiently = await().atMost(Duration.ofMinutes(2)).pollInterval(Duration.ofMillis(20));
+        long before = patiently.until(written, _ -> true);
+        patiently.until(written, now -> now >= before + count);
+    }
+
+    static Path file(QemuLab on, String name) {
+        return on.settings.disksDir().resolve("legs").resolve(VM).resolve(name);
+    }
+
+    /** Raises, confirms that to the second server, and returns how the disks were synced. */
+    String pair(QemuLab from, int own, QemuLab to, int other) {
+        var how = raise(from, own, to, other).getFirst().what();
+        QemuLab.get(to.hypervisor().pairs().inLockstep(right(other), right(own)));
+        return how;
+    }
+
+    void kill(QemuLab on, int epoch) {
+        QemuLab.get(
+                on.hypervisor()
+                        .replicas()
+                        .stop(right(epoch).vm(), right(epoch).epoch(), StopMode.KILL));
     }
 
     /** How many lines the guest's disk holds. */

@@ -139,6 +139,9 @@ public final class QemuLab implements AutoCloseable {
      * confined script could not run a program from another directory.
      */
     private static Path strict(Path dir, Path leash) {
+        Tool.run(
+                LEASE,
+                List.of("cp", leash.resolveSibling("belay-seek.so").toString(), dir.toString()));
         return TestProgram.write(
                 dir.resolve("strict-leash"),
                 """

@@ -1,7 +1,5 @@
 package dev.belay.qemu;
 
-import dev.belay.model.Level;
-import dev.belay.model.PairPurpose;
 import static dev.belay.qemu.QemuLab.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -10,6 +8,8 @@ import dev.belay.decision.Past;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
+import dev.belay.model.Level;
+import dev.belay.model.PairPurpose;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.LegFiles;
@@ -226,7 +226,6 @@ class RealConfinementTest {
         assertThat(new Confinement(lab.a.settings, () -> 3).applies()).isTrue();
     }
 
-
     @Test
     void aPeersPortsAreRevokedWhenItLeaves() throws Exception {
         lab.becomes(lab.spec().at(Level.RESTART), PairPurpose.MIRROR);
@@ -237,5 +236,4 @@ class RealConfinementTest {
         var mirror = ReplicaFiles.of(lab.b.settings.runDir(), lab.spec().name(), new Epoch(2));
         assertThatThrownBy(() -> connect(lab.qmp(lab.a, 1), mirror)).hasMessageContaining(DENIED);
     }
-
 }

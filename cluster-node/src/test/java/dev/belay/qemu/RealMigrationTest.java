@@ -30,6 +30,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Real guests that go to another server while they run. Needs root and the BELAY_* variables. */
@@ -50,7 +51,11 @@ class RealMigrationTest {
     }
 
     private void runs(DiskKind kind) throws Exception {
-        lab.becomes(with(lab.spec().at(Level.RESTART), List.of(disk(kind))), PairPurpose.MIGRATION);
+        runs(disk(kind));
+    }
+
+    private void runs(DiskSpec disk) throws Exception {
+        lab.becomes(with(lab.spec().at(Level.RESTART), List.of(disk)), PairPurpose.MIGRATION);
         lab.start(lab.a, 1);
     }
 
@@ -90,11 +95,17 @@ class RealMigrationTest {
     }
 
     @ParameterizedTest
-    @EnumSource(
-            value = DiskKind.class,
-            names = {"SHARED", "EPHEMERAL", "MIRRORED"})
-    void aGuestGoesThereAndBackAndKeepsItsMemoryDiskAndConnections(DiskKind kind) throws Exception {
-        runs(kind);
+    @CsvSource({
+        "SHARED,false",
+        "EPHEMERAL,false",
+        "MIRRORED,false",
+        "SHARED,true",
+        "EPHEMERAL,true",
+        "MIRRORED,true"
+    })
+    void aGuestGoesThereAndBackAndKeepsItsMemoryDiskAndConnections(DiskKind kind, boolean fastPath)
+            throws Exception {
+        runs(disk(kind).withFastPath(fastPath));
         try (var memory = new Chatter(lab.guestAddress(), 7);
                 var disk = new Chatter(lab.guestAddress(), 8)) {
             disk.awaitMore(20);

@@ -5,10 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.decision.Past;
-import dev.belay.model.Epoch;
 import dev.belay.model.Level;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
+import dev.belay.qemu.host.PairSettings;
+import dev.belay.qemu.host.PairSettingsBuilder;
 import dev.belay.qemu.pair.PairCommand;
 import dev.belay.qemu.pair.PairQmp;
 import dev.belay.qemu.qmp.QmpClient;
@@ -23,6 +24,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
@@ -48,7 +50,12 @@ class RealMirrorTest {
 
     @BeforeEach
     void openLab() throws IOException {
-        lab = new PairLab();
+        // Bitmaps that roll could shrink between two readings.
+        lab =
+                new PairLab(
+                        PairSettingsBuilder.builder(PairSettings.DEFAULT)
+                                .peerFlush(Duration.ofHours(1))
+                                .build());
         lab.becomes(lab.spec().at(Level.RESTART), PairPurpose.MIRROR);
     }
 
@@ -69,16 +76,8 @@ class RealMirrorTest {
     }
 
     /** Bytes that the other one may lack, by this node's notes. */
-    private long noted(String node, Epoch epoch) {
-        for (var one : lab.qmp(lab.a, 1).run("query-named-block-nodes")) {
-            for (var map : one.path("dirty-bitmaps")) {
-                if (one.path("node-name").asText().equals(node)
-                        && map.path("name").asText().equals(PairCommand.missed(epoch))) {
-                    return map.path("count").asLong();
-                }
-            }
-        }
-        return 0;
+    private long noted(String node) {
+        return Collections.max(lab.qmp(lab.a, 1).dirtyBytes(node).values());
     }
 
     private static void report(String what, long since) {
@@ -401,7 +400,6 @@ class RealMirrorTest {
         }
     }
 
-    /** After lockstep that is all that was written since it began. */
     @Test
     void whatChangedIsAllThatIsCopiedOnTheWayIntoLockstepAndOutOfIt() throws Exception {
         lab.start(lab.a, 1);
@@ -418,12 +416,12 @@ class RealMirrorTest {
                 disk.awaitMore(10);
                 var epoch = lab.right(second).epoch();
                 lab.qmp(lab.a, 1).run("stop");
-                var written = noted(PairCommand.own(0, epoch), epoch);
+                var written = noted(PairCommand.quorum(0, epoch));
                 assertThat(written).isPositive();
                 lab.qemu(lab.b, second).destroyForcibly();
                 RealPairTest.await(lab.a, ReplicaEvent.PartnerLost.class);
                 get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(second)));
-                assertThat(noted("leg0L.e1", epoch))
+                assertThat(noted("leg0L.e1"))
                         .as("bytes noted in lockstep, and after it")
                         .isGreaterThanOrEqualTo(written);
                 disk.awaitMore(10);

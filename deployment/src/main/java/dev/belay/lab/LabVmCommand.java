@@ -47,6 +47,11 @@ final class LabVmCommand implements Callable<Integer> {
                     "ephemeral, shared (a 64 MiB file on shared storage), mirrored (replicated between servers) or none (default: ephemeral, or mirrored at levels component and system).")
     private TestVm.@Nullable Disk disk;
 
+    @Option(
+            names = "--fast-path",
+            description = "Let QEMU open the disk file directly. Not available at level system.")
+    private boolean fastPath;
+
     @Option(names = "--no-wait", description = "Do not wait for the guest to respond.")
     private boolean noWait;
 
@@ -84,10 +89,14 @@ final class LabVmCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
+        if (fastPath && isForTwo()) {
+            throw new LabUsageException("--fast-path cannot be used at level system");
+        }
         var wanted =
                 TestVm.of(vm)
                         .withLevel(level)
                         .withMemoryMib(memory)
+                        .withFastPath(fastPath)
                         .withDisk(fitting(disk == null ? usual() : disk))
                         .withAwait(noWait ? Duration.ZERO : Duration.ofSeconds(timeout));
         var lab = common.lab();

@@ -19,7 +19,8 @@ public record TestVm(
         int memoryMib,
         Disk disk,
         boolean boots,
-        java.time.Duration await) {
+        java.time.Duration await,
+        boolean fastPath) {
     public static final String KERNEL_OPTIONS =
             "console=ttyS0 quiet panic=-1 no_timer_check tsc=unstable sysctl.net.ipv4.tcp_syncookies=2 cryptomgr.notests";
 
@@ -44,28 +45,32 @@ public record TestVm(
 
     /** A VM at level RESTART with 128 MiB and an empty disk, which is waited for up to a minute. */
     public static TestVm of(String name) {
-        return new TestVm(name, "RESTART", 128, Disk.EPHEMERAL, true, PATIENCE);
+        return new TestVm(name, "RESTART", 128, Disk.EPHEMERAL, true, PATIENCE, false);
     }
 
     public TestVm withLevel(String newLevel) {
-        return new TestVm(name, newLevel, memoryMib, disk, boots, await);
+        return new TestVm(name, newLevel, memoryMib, disk, boots, await, fastPath);
     }
 
     public TestVm withMemoryMib(int newMemory) {
-        return new TestVm(name, level, newMemory, disk, boots, await);
+        return new TestVm(name, level, newMemory, disk, boots, await, fastPath);
     }
 
     public TestVm withDisk(Disk newDisk) {
-        return new TestVm(name, level, memoryMib, newDisk, boots, await);
+        return new TestVm(name, level, memoryMib, newDisk, boots, await, fastPath);
     }
 
     /** The same without a guest, for when it matters only that QEMU runs. Nobody waits for it. */
     public TestVm withoutGuest() {
-        return new TestVm(name, level, memoryMib, disk, false, java.time.Duration.ZERO);
+        return new TestVm(name, level, memoryMib, disk, false, java.time.Duration.ZERO, fastPath);
     }
 
     public TestVm withAwait(java.time.Duration newAwait) {
-        return new TestVm(name, level, memoryMib, disk, boots, newAwait);
+        return new TestVm(name, level, memoryMib, disk, boots, newAwait, fastPath);
+    }
+
+    public TestVm withFastPath(boolean wanted) {
+        return new TestVm(name, level, memoryMib, disk, boots, await, wanted);
     }
 
     /** The request that creates it, in the words of the API. */
@@ -98,6 +103,9 @@ public record TestVm(
                             .put("kind", "shared")
                             .put("path", file(sharedFolder).toString())
                             .put("format", "raw");
+        }
+        if (fastPath) {
+            disks.forEach(one -> ((ObjectNode) one).put("fastPath", true));
         }
         spec.putArray("nics").addObject().put("bridge", "br0").put("address", address);
         spec.put("priority", 100);

@@ -250,4 +250,10 @@ final class SimulatedHypervisor implements Replicas, ServerLook {
             throw new UncheckedIOException(e);
         }
     }
+
+    @Override
+    public CompletionStage<GuestLine> verify(RunRight replica, boolean repair) {
+        return CompletableFuture.failedFuture(
+                new HypervisorException("A simulated VM has no disks", false));
+    }
 }

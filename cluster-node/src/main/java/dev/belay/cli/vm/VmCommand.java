@@ -34,6 +34,7 @@ import picocli.CommandLine.TypeConversionException;
             VmBackupCommand.class,
             VmBackupsCommand.class,
             VmRestoreCommand.class,
+            VmVerifyCommand.class,
             VmAddressesCommand.class,
             VmScreenCommand.class,
             VmScreenshotCommand.class,

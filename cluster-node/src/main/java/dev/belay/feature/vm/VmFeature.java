@@ -12,6 +12,7 @@ public final class VmFeature {
         return List.of(
                 routes -> VmResource.register(api, routes),
                 new GuestResource(api),
+                new VerifyResource(api),
                 new DiskResource(api));
     }
 }

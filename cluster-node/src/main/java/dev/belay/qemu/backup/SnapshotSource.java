@@ -1,9 +1,11 @@
 package dev.belay.qemu.backup;
 
+import dev.belay.model.DiskKind;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.Grant;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.ReplicaFiles;
+import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -40,6 +42,7 @@ public final class SnapshotSource implements BackupSource {
     @Override
     public Map<String, String> open(Consumer<String> abort) throws IOException {
         var _ = aborted.thenAccept(abort);
+        requireUnchanged();
         held.refuseWithoutRoom();
         var kept =
                 settings.disksDir()
@@ -64,7 +67,16 @@ public final class SnapshotSource implements BackupSource {
 
     @Override
     public void requireUnchanged() {
-        // Reading a broken snapshot fails by itself.
+        // Reading a broken snapshot fails by itself, but the daemon does not see fast-path writes.
+        // A mirror gets a QEMU when its guest migrates here.
+        var manifest = replica.manifest();
+        if (manifest.qemu().isPresent()
+                && manifest.spec().disks().stream()
+                        .anyMatch(disk -> disk.fastPath() && disk.kind() == DiskKind.MIRRORED)) {
+            throw new HypervisorException(
+                    "A running VM with fastPath can be backed up only from its mirror. Wait until it has one, or stop it.",
+                    true);
+        }
     }
 
     @Override

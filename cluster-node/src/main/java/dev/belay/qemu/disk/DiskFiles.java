@@ -1,6 +1,7 @@
 package dev.belay.qemu.disk;
 
 import com.sun.nio.file.ExtendedOpenOption;
+import dev.belay.cluster.ClusterVersion;
 import dev.belay.decision.Past;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
@@ -30,8 +31,12 @@ public final class DiskFiles {
     private final LegFiles legs;
 
     public DiskFiles(QemuSettings settings) {
+        this(settings, ClusterVersion.FIRST);
+    }
+
+    public DiskFiles(QemuSettings settings, int clusterVersion) {
         this.settings = settings;
-        this.legs = new LegFiles(settings);
+        this.legs = new LegFiles(settings, clusterVersion);
     }
 
     public static Path overlays(Path disksDir) {
@@ -91,6 +96,16 @@ public final class DiskFiles {
         return numbers(spec, disk -> disk.kind() == DiskKind.SHARED && !disk.readOnly());
     }
 
+    /** Numbers of disks that a migration target's QEMU can open only once the guest has arrived. */
+    public static List<Integer> openedLast(VmSpec spec) {
+        return numbers(
+                spec,
+                disk ->
+                        disk.kind() == DiskKind.SHARED
+                                ? !disk.readOnly()
+                                : disk.kind() == DiskKind.EPHEMERAL && disk.fastPath());
+    }
+
     /** Numbers of disks that a server can open while the VM runs on another one. */
     public static List<Integer> openAnywhere(VmSpec spec) {
         return numbers(spec, disk -> disk.kind().isMade() || disk.readOnly());
@@ -113,10 +128,10 @@ public final class DiskFiles {
         legs.inUse(right.vm());
     }
 
-    /** Sizes of shared disks in bytes, by their numbers. */
+    /** Sizes of the {@link #openedLast} disks in bytes, by their numbers. */
     public Map<Integer, Long> sizes(VmSpec spec) {
         var images = new QemuImg(settings);
-        return shared(spec).stream()
+        return openedLast(spec).stream()
                 .collect(Collectors.toMap(k -> k, k -> images.size(spec.disks().get(k))));
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.qemu.disk;
 
+import dev.belay.cluster.ClusterVersion;
 import dev.belay.decision.Past;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
@@ -44,7 +45,17 @@ public final class LegFiles {
     /** For changes that come from several threads at once; a disk that hangs holds up no others. */
     private final Map<VmName, Object> locks = new ConcurrentHashMap<>();
 
+    /** From this cluster version on, every primary tracks its peer's unflushed writes. */
+    private static final int TRACKED_SINCE = 3;
+
+    private final int clusterVersion;
+
     public LegFiles(QemuSettings settings) {
+        this(settings, ClusterVersion.FIRST);
+    }
+
+    LegFiles(QemuSettings settings, int clusterVersion) {
+        this.clusterVersion = clusterVersion;
         this.paths = new LegPaths(settings);
         this.marks = new LegMarks(paths);
         this.images = new QemuImg(settings);
@@ -86,14 +97,7 @@ public final class LegFiles {
     private DiskSpec withoutSpent(VmName vm, DiskSpec disk) {
         return disk.kind() == DiskKind.MIRRORED && Files.exists(paths.leg(vm, disk))
                 // One without an image needs a size.
-                ? new DiskSpec(
-                        disk.name(),
-                        disk.kind(),
-                        Optional.empty(),
-                        disk.format(),
-                        Math.max(1, disk.sizeMiB()),
-                        disk.readOnly(),
-                        disk.bus())
+                ? disk.withoutPath().withSizeMiB(Math.max(1, disk.sizeMiB()))
                 : disk;
     }
 
@@ -118,6 +122,7 @@ public final class LegFiles {
                         && (past.fresh().isEmpty() || paths.legs(vm).isEmpty());
         if (!past.ran() && (neverMade || LegMarks.isUnused(mark))) {
             made.first(vm, epoch, disks);
+            reserve(vm, disks);
             enrollCertificates(spec, past);
             return;
         }
@@ -140,6 +145,7 @@ public final class LegFiles {
         marks.touched(vm);
         made.later(vm, disks.stream().filter(disk -> past.fresh().contains(disk.name())).toList());
         made.enlarge(vm, disks);
+        reserve(vm, disks);
         enrollCertificates(spec, past);
     }
 
@@ -158,6 +164,18 @@ public final class LegFiles {
                                                     Optional.of(
                                                             uefi.firstVariables().toString()))))) {
                 UefiVariables.enroll(paths.leg(spec.name(), disk));
+            }
+        }
+    }
+
+    /** A thin copy is better than a VM that is down or has no mirror. */
+    private void reserve(VmName vm, List<DiskSpec> disks) {
+        for (var disk : disks) {
+            try {
+                LegRoom.reserve(images, paths.leg(vm, disk), disk)
+                        .ifPresent(why -> log.warn("A disk of {} stays thin. {}", vm, why));
+            } catch (IOException | HypervisorException e) {
+                log.warn("A disk of {} stays thin", vm, e);
             }
         }
     }
@@ -283,7 +301,10 @@ public final class LegFiles {
         for (var disk : disks) {
             sizes.add(size(vm, disk));
         }
-        var base = areAsLarge(vm, disks, sizes) ? marks.base(vm) : Optional.<Epoch>empty();
+        var base =
+                areAsLarge(vm, disks, sizes)
+                        ? marks.base(vm, clusterVersion >= TRACKED_SINCE)
+                        : Optional.<Epoch>empty();
         takeInOthers(vm, disks);
         marks.put(
                 vm,
@@ -316,6 +337,7 @@ public final class LegFiles {
                         "qcow2");
             }
         }
+        reserve(vm, disks);
         DurableFile.force(paths.folder(vm));
         return base;
     }

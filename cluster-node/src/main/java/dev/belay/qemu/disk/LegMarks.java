@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * has something here, and whose bytes the legs still hold.
  */
 final class LegMarks {
+    private static final List<String> SAME_FILE = List.of("ino", "creationTime", "size");
+    private static final List<String> SAME_CONTENTS = List.of("ino", "ctime", "size");
+
     private final LegPaths paths;
 
     LegMarks(LegPaths paths) {
@@ -137,42 +141,65 @@ final class LegMarks {
      *
      * @param boot of this server, in which it was written: after another one some of it may be lost
      * @param synced unless its files are these, as they were when all of it had reached the disk
+     * @param files their inodes and sizes when the initial sync was durable
      */
-    private record Base(Epoch epoch, String boot, Map<String, String> synced) {
-        /** {@code synced} is null in what an earlier version wrote. */
-        private Base(Epoch epoch, String boot, @Nullable Map<String, String> synced) {
+    private record Base(
+            Epoch epoch, String boot, Map<String, String> synced, Map<String, String> files) {
+        /** The maps may be null in what an earlier version wrote. */
+        private Base(
+                Epoch epoch,
+                String boot,
+                @Nullable Map<String, String> synced,
+                @Nullable Map<String, String> files) {
             this.epoch = epoch;
             this.boot = boot;
             this.synced = synced == null ? Map.of() : Map.copyOf(synced);
+            this.files = files == null ? Map.of() : Map.copyOf(files);
         }
     }
 
     void untouched(VmName vm, Epoch epoch) throws IOException {
+        flush(vm);
         DurableFile.write(
                 paths.baseFile(vm),
-                StoredJson.MAPPER.writeValueAsString(new Base(epoch, Boot.current(), Map.of())));
+                StoredJson.MAPPER.writeValueAsString(
+                        new Base(epoch, Boot.current(), Map.of(), stamps(vm, SAME_FILE))));
+    }
+
+    private void flush(VmName vm) throws IOException {
+        for (var disk : paths.legs(vm)) {
+            DurableFile.force(paths.leg(vm, disk), StandardOpenOption.WRITE);
+        }
     }
 
     /** Has {@link #base} outlive this boot. Only when nothing here writes to the legs any more. */
     void sync(VmName vm) throws IOException {
-        var base = base(vm);
+        var base = base(vm, false);
         if (base.isPresent()) {
-            for (var disk : paths.legs(vm)) {
-                DurableFile.force(paths.leg(vm, disk), StandardOpenOption.WRITE);
-            }
+            flush(vm);
             DurableFile.write(
                     paths.baseFile(vm),
                     StoredJson.MAPPER.writeValueAsString(
-                            new Base(base.get(), Boot.current(), stamps(vm))));
+                            new Base(
+                                    base.get(),
+                                    Boot.current(),
+                                    stamps(vm, SAME_CONTENTS),
+                                    Map.of())));
         }
     }
 
     /** Whoever writes to a file changes its own, and whoever puts another in its place. */
-    private Map<String, String> stamps(VmName vm) throws IOException {
+    private Map<String, String> stamps(VmName vm, List<String> attributes) throws IOException {
         var stamps = new HashMap<String, String>();
         for (var disk : paths.legs(vm)) {
-            var file = Files.readAttributes(paths.leg(vm, disk), "unix:ino,ctime,size");
-            stamps.put(disk, file.get("ino") + " " + file.get("ctime") + " " + file.get("size"));
+            var file =
+                    Files.readAttributes(
+                            paths.leg(vm, disk), "unix:" + String.join(",", attributes));
+            stamps.put(
+                    disk,
+                    attributes.stream()
+                            .map(name -> String.valueOf(file.get(name)))
+                            .collect(Collectors.joining(" ")));
         }
         return stamps;
     }
@@ -186,8 +213,10 @@ final class LegMarks {
     /**
      * Whose bytes the legs hold, if nobody wrote to them since. Before one is marked as half a
      * copy.
+     *
+     * @param unflushedAreTracked whether the primary knows what a power cut here may have dropped
      */
-    Optional<Epoch> base(VmName vm) throws IOException {
+    Optional<Epoch> base(VmName vm, boolean unflushedAreTracked) throws IOException {
         if (of(vm).isPresent()) {
             return Optional.empty();
         }
@@ -196,9 +225,15 @@ final class LegMarks {
         boolean holds =
                 base.isPresent()
                         && (base.get().boot().equals(boot)
-                                || (!base.get().synced().isEmpty()
-                                        && base.get().synced().equals(stamps(vm))));
+                                || matches(base.get().synced(), vm, SAME_CONTENTS)
+                                || (unflushedAreTracked
+                                        && matches(base.get().files(), vm, SAME_FILE)));
         return base.filter(_ -> holds).map(Base::epoch);
+    }
+
+    private boolean matches(Map<String, String> known, VmName vm, List<String> attributes)
+            throws IOException {
+        return !known.isEmpty() && known.equals(stamps(vm, attributes));
     }
 
     /** These legs are older than the journal knows, also where they are whole. */

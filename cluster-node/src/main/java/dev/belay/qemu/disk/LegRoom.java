@@ -5,6 +5,7 @@ import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.os.SparseFile;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -21,6 +22,9 @@ import java.util.Optional;
  */
 public final class LegRoom {
     private static final long KIB = 1024;
+
+    /** Preallocation leaves this much for thin disks. */
+    private static final long SPARE = KIB * QemuImg.MIB;
 
     private final LegPaths paths;
     private final QemuImg images;
@@ -44,6 +48,16 @@ public final class LegRoom {
     /** Looks at what there is in all: what is free may change until the disk is made. */
     public Room of(VmName vm, DiskSpec disk) throws IOException {
         long size = images.size(disk);
+        var scarce =
+                tooFullToReserve(
+                        images,
+                        paths.leg(vm, disk),
+                        Files.createDirectories(paths.root()),
+                        disk,
+                        size);
+        if (scarce.isPresent()) {
+            return new None(scarce.get());
+        }
         if (paths.leg(vm, disk).toFile().length() >= size) {
             return new Enough();
         }
@@ -90,6 +104,32 @@ public final class LegRoom {
                         "The backup needs %s in %s, but only %s are free. Free up space; belay vm disks lists orphaned disks."
                                 .formatted(amount(needed), paths.root(), amount(free)))
                 .filter(_ -> needed > free);
+    }
+
+    /** Reserves the disk's space if it asks for that. Returns why it does not fit. */
+    static Optional<String> reserve(QemuImg images, Path leg, DiskSpec disk) throws IOException {
+        var scarce = tooFullToReserve(images, leg, leg.resolveSibling(""), disk, Files.size(leg));
+        if (disk.preallocate()
+                && scarce.isEmpty()
+                && !SparseFile.allocate(leg, 0, Files.size(leg))) {
+            return Optional.of(
+                    "The file system of %s does not support preallocation.".formatted(leg));
+        }
+        return scarce;
+    }
+
+    private static Optional<String> tooFullToReserve(
+            QemuImg images, Path leg, Path directory, DiskSpec disk, long size) throws IOException {
+        if (!disk.preallocate()) {
+            return Optional.empty();
+        }
+        long needed = size - (Files.exists(leg) ? images.used(disk.name(), leg) : 0);
+        long free = Files.getFileStore(directory).getUsableSpace();
+        return needed <= Math.max(0, free - SPARE)
+                ? Optional.empty()
+                : Optional.of(
+                        "Preallocating disk '%s' needs %s and 1 GiB to spare in %s, but only %s are free. Free up space or remove preallocate."
+                                .formatted(disk.name(), amount(needed), directory, amount(free)));
     }
 
     /** Makes a file as long as a disk, with nothing in what is new of it. */

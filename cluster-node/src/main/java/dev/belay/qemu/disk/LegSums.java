@@ -1,30 +1,29 @@
 package dev.belay.qemu.disk;
 
 import com.sun.nio.file.ExtendedOpenOption;
+import dev.belay.os.Failures;
 import dev.belay.os.SparseFile;
-import dev.belay.os.Waiting;
 import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 
 /**
  * A hash of each chunk of a raw disk. Two servers that have the same one have the same bytes there,
  * and need not send them to know.
- *
- * <p>It is MD5 with a key: no compiled code of a node makes a hash that is faster, and slower ones
- * take as long as copying. That MD5's collisions can be made does no harm: who makes one has to
- * know the key, and it is drawn after all was written.
  */
 public final class LegSums {
     public static final int LENGTH = 16;
@@ -32,11 +31,19 @@ public final class LegSums {
     private static final long SMALLEST_CHUNK = 256 * 1024;
     private static final int MOST_CHUNKS = 1 << 18;
 
-    private static final int BUFFER = 256 * 1024;
+    private static final int BUFFER = 1024 * 1024;
     private static final int ALIGNMENT = 4096;
 
-    /** Guests use the same disk and processors: after so much work it rests for a quarter of it. */
-    private static final long WORK_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+    /**
+     * While one hashes, the others keep the disk busy. MD5 gets one, because it would occupy as
+     * many CPUs.
+     */
+    private static final int READERS = 4;
+
+    /** Shared, so that many resyncs at once do not overload the server. */
+    private static final ExecutorService POOL =
+            Executors.newFixedThreadPool(
+                    READERS, Thread.ofPlatform().daemon().name("checksum-", 0).factory());
 
     /** Told often, and may fail to end it. */
     public interface Progress {
@@ -48,7 +55,7 @@ public final class LegSums {
 
     /** Bytes of a disk. */
     public record Range(long from, long length) {
-        long end() {
+        public long end() {
             return from + length;
         }
     }
@@ -72,7 +79,7 @@ public final class LegSums {
 
     /** Whether there is anything to be compared. */
     public static boolean isEmpty(Path leg) throws IOException {
-        return SparseFile.data(leg, chunk(Files.size(leg))).isEmpty();
+        return SparseFile.data(leg, Math.max(1, Files.size(leg))).isEmpty();
     }
 
     /** So large that a large disk's hashes are still few. */
@@ -97,32 +104,58 @@ public final class LegSums {
      * Reads the file as its storage daemon does, which may write to it meanwhile. What is read of a
      * chunk that changes is worth nothing.
      *
-     * @param key the same for both disks, and for no others
+     * @param key the same for both disks, and for no others; see {@link ChunkHash}
      */
     public static LegSums of(Path leg, long key, Progress told) throws IOException {
+        return of(leg, key, told, false);
+    }
+
+    /**
+     * @param isReplaceable an unreadable chunk gets a hash that matches nothing, instead of failing
+     */
+    public static LegSums of(Path leg, long key, Progress told, boolean isReplaceable)
+            throws IOException {
         long size = Files.size(leg);
         long chunk = chunk(size);
         var data = SparseFile.data(leg, chunk);
+        var sums = ByteBuffer.allocate(length(size));
+        var zeros = zeros(chunk, key);
+        for (int k = data.nextClearBit(0); k * chunk < size; k = data.nextClearBit(k + 1)) {
+            long rest = size - k * chunk;
+            sums.put(k * LENGTH, rest < chunk ? zeros(rest, key) : zeros);
+        }
         long total = data.cardinality() * chunk;
         long done = 0;
-        var sums = ByteBuffer.allocate(length(size));
-        var hash = new Hash(key);
-        var zeros = zeros(chunk, hash);
-        var buffer = ByteBuffer.allocateDirect(BUFFER + ALIGNMENT).alignedSlice(ALIGNMENT);
-        buffer.limit(BUFFER);
-        long begun = System.nanoTime();
         try (var file = FileChannel.open(leg, options(leg))) {
-            for (long from = 0; from < size; from += chunk) {
-                long length = Math.min(chunk, size - from);
-                if (!data.get((int) (from / chunk))) {
-                    sums.put(length == chunk ? zeros : zeros(length, hash));
-                    continue;
+            var ahead = new ArrayDeque<Future<byte[]>>();
+            var unread = data.stream().iterator();
+            for (int k = data.nextSetBit(0); k >= 0; k = data.nextSetBit(k + 1)) {
+                while (unread.hasNext()
+                        && ahead.size() < (ChunkHash.isFast(key) ? 4 * READERS : 1)) {
+                    long from = unread.nextInt() * chunk;
+                    ahead.add(
+                            POOL.submit(() ->
+                                    hash(
+                                            file,
+                                            new Range(from, Math.min(chunk, size - from)),
+                                            key)));
                 }
-                sums.put(hash(file, new Range(from, length), buffer.slice(0, BUFFER), hash));
+                try {
+                    sums.put(k * LENGTH, ahead.remove().get());
+                } catch (ExecutionException e) {
+                    if (!isReplaceable) {
+                        throw new IOException(
+                                "cannot read %s: %s"
+                                        .formatted(leg, Failures.unwrap(e).getMessage()),
+                                e);
+                    }
+                }
                 done += chunk;
                 told.at(done, total);
-                begun = rest(begun);
             }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException("interrupted", e);
         }
         return new LegSums(size, sums.array());
     }
@@ -133,9 +166,20 @@ public final class LegSums {
                 : Set.of(StandardOpenOption.READ);
     }
 
-    private static byte[] hash(FileChannel file, Range range, ByteBuffer buffer, Hash hash)
+    private static byte[] hash(FileChannel file, Range range, long key) throws IOException {
+        // Outside the JVM's limit for direct buffers, which many resyncs at once could exhaust.
+        try (var arena = Arena.ofConfined()) {
+            long bytes = Math.min(BUFFER, Math.ceilDiv(range.length(), ALIGNMENT) * ALIGNMENT);
+            return hash(
+                    file,
+                    range,
+                    arena.allocate(bytes, ALIGNMENT).asByteBuffer(),
+                    ChunkHash.begin(key));
+        }
+    }
+
+    private static byte[] hash(FileChannel file, Range range, ByteBuffer buffer, ChunkHash hash)
             throws IOException {
-        hash.begin();
         for (long at = range.from(); at < range.end(); ) {
             buffer.clear();
             if (file.read(buffer, at) <= 0) {
@@ -144,49 +188,18 @@ public final class LegSums {
             buffer.flip();
             buffer.limit((int) Math.min(buffer.limit(), range.end() - at));
             at += buffer.limit();
-            hash.digest.update(buffer);
+            hash.update(buffer);
         }
-        return hash.digest.digest();
+        return hash.result();
     }
 
-    /** Returns when the work that follows has begun. */
-    private static long rest(long begun) throws IOException {
-        long worked = System.nanoTime() - begun;
-        if (worked < WORK_NANOS) {
-            return begun;
-        }
-        if (!Waiting.millis(TimeUnit.NANOSECONDS.toMillis(worked / 4))) {
-            throw new IOException("interrupted");
-        }
-        return System.nanoTime();
-    }
-
-    private static byte[] zeros(long length, Hash hash) {
-        hash.begin();
-        var some = new byte[BUFFER];
+    private static byte[] zeros(long length, long key) {
+        var hash = ChunkHash.begin(key);
+        var some = new byte[(int) Math.min(length, BUFFER)];
         for (long left = length; left > 0; left -= BUFFER) {
-            hash.digest.update(some, 0, (int) Math.min(left, BUFFER));
+            hash.update(ByteBuffer.wrap(some, 0, (int) Math.min(left, BUFFER)));
         }
-        return hash.digest.digest();
-    }
-
-    private static final class Hash {
-        private final MessageDigest digest;
-        private final byte[] key;
-
-        Hash(long key) {
-            this.key = ByteBuffer.allocate(Long.BYTES).putLong(key).array();
-            try {
-                digest = MessageDigest.getInstance("MD5");
-            } catch (NoSuchAlgorithmException e) {
-                throw new AssertionError("MD5 is unavailable", e);
-            }
-        }
-
-        /** Of the next chunk. */
-        void begin() {
-            digest.update(key);
-        }
+        return hash.result();
     }
 
     /** One after the other. */
@@ -216,8 +229,13 @@ public final class LegSums {
                 found.add(new Range(from, Math.min(chunk, size - from)));
             }
         }
-        var ranges = joined(found, 0);
-        for (long gap = chunk; ranges.size() > most; gap *= 2) {
+        return atMost(most, found);
+    }
+
+    /** Merges sorted ranges, the closest first, until so many are left. */
+    public static List<Range> atMost(int most, List<Range> sorted) {
+        var ranges = joined(sorted, 0);
+        for (long gap = SMALLEST_CHUNK; ranges.size() > most; gap *= 2) {
             ranges = joined(ranges, gap);
         }
         return ranges;

@@ -2,6 +2,7 @@ package dev.belay.qemu.host;
 
 import dev.belay.decision.replica.CheckpointPace;
 import dev.belay.model.VmSpec;
+import io.soabase.recordbuilder.core.RecordBuilder;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
@@ -23,9 +24,11 @@ import java.util.Optional;
  * @param stall how long a raise may make no progress before it is given up
  * @param mirrorSilence how long the storage daemon with a copy of the disks of a VM at level
  *     RESTART may leave us unanswered; its guest's writes wait meanwhile
+ * @param peerFlush how often a primary flushes its peer's disks, if the guest has written
  * @param proofs where it is kept that a QEMU was seen to run VMs in lockstep; empty: every QEMU is
  *     trusted to
  */
+@RecordBuilder
 public record PairSettings(
         Duration checkpointDelay,
         CheckpointPace.Bounds bounds,
@@ -35,6 +38,7 @@ public record PairSettings(
         Duration join,
         Duration stall,
         Duration mirrorSilence,
+        Duration peerFlush,
         Optional<Path> proofs) {
     public static final PairSettings DEFAULT =
             new PairSettings(
@@ -46,6 +50,7 @@ public record PairSettings(
                     Duration.ofSeconds(5),
                     Duration.ofSeconds(15),
                     Duration.ofSeconds(1),
+                    Duration.ofSeconds(5),
                     Optional.empty());
 
     /** For a pair that proves a QEMU. */
@@ -84,6 +89,7 @@ public record PairSettings(
                 DEFAULT.join(),
                 DEFAULT.stall(),
                 mirrorSilence,
+                DEFAULT.peerFlush(),
                 proofs);
     }
 }

@@ -64,6 +64,11 @@ public record QemuSettings(
         return QemuSettingsBuilder.builder(this).accel(other).build();
     }
 
+    /** The library that is built from {@code seek.c}. VMs also run without it. */
+    public Path seekLibrary() {
+        return leash.resolveSibling("belay-seek.so");
+    }
+
     public boolean prefersKvm() {
         return accel.startsWith("kvm");
     }

@@ -34,13 +34,6 @@ public final class ColoPrimary {
     private final int disks;
     private final ReplicaFiles files;
 
-    /**
-     * The other one's disks have all that was acknowledged until it is left. Of a second in
-     * lockstep that is not known: QEMU's replication driver lets a write pass that it misses, and
-     * tells the next checkpoint alone. So all writes were noted since they were alike.
-     */
-    private final boolean missesNothing;
-
     public ColoPrimary(Replica replica, PairQmp qmp, PairState state) {
         this.qmp = qmp;
         this.own = replica.right().epoch();
@@ -49,7 +42,6 @@ public final class ColoPrimary {
         this.nics = replica.manifest().spec().nics().size();
         this.disks = replica.manifest().spec().disks().size();
         this.files = replica.files();
-        this.missesNothing = state.isJoined() && state.at().isMirror();
     }
 
     /**
@@ -143,11 +135,11 @@ public final class ColoPrimary {
     private void leaveQuorum(int k) {
         var nodes = qmp.nodes();
         var leg = QemuCommand.leg(k, own);
-        // What the guest wrote in lockstep, as the other one may lack it.
-        var written = PairCommand.own(k, secondary);
-        var noted = qmp.bitmaps(written).contains(missed);
-        if (nodes.getOrDefault(QemuCommand.vd(k), Map.of())
-                .containsValue(PairCommand.quorum(k, secondary))) {
+
+        var quorum = PairCommand.quorum(k, secondary);
+        var recent = RollingBitmaps.complete(qmp, quorum);
+        boolean noted = !recent.isEmpty();
+        if (nodes.getOrDefault(QemuCommand.vd(k), Map.of()).containsValue(quorum)) {
             QuorumGap.fill(
                     qmp,
                     k,
@@ -157,17 +149,15 @@ public final class ColoPrimary {
                             node.equals(PairCommand.replication(k, secondary))
                                     || node.equals(PairCommand.remote(k, secondary)));
             // No write is acknowledged between here and the change to the leg.
-            if (missesNothing || noted) {
-                qmp.addBitmap(leg, missed);
-            }
             if (noted) {
-                qmp.mergeBitmap(written, leg, missed);
+                qmp.addBitmap(leg, missed);
+                qmp.mergeBitmaps(quorum, recent, leg, missed);
             }
             qmp.reopen(k, leg);
         }
         if (noted && qmp.bitmaps(leg).contains(missed)) {
             // What was refused meanwhile is on this disk, and may never be written again.
-            qmp.mergeBitmap(written, leg, missed);
+            qmp.mergeBitmaps(quorum, recent, leg, missed);
         }
     }
 

@@ -103,16 +103,6 @@ public final class ColoRaise {
     private void prepare() {
         cards.prepare();
         written.check();
-        // QEMU does not tell which writes the other one missed at its loss: so all are noted from
-        // when they go by the quorum.
-        qmp.all(
-                IntStream.range(0, disks)
-                        .mapToObj(k ->
-                                new Command(
-                                        "block-dirty-bitmap-add",
-                                        PairQmp.bitmap(
-                                                PairCommand.own(k, secondary),
-                                                PairCommand.missed(secondary)))));
     }
 
     private void copyMemory() {
@@ -171,9 +161,13 @@ public final class ColoRaise {
 
     private Stream<Command> onBoth(int k) {
         var replication = PairCommand.replication(k, secondary);
-        return Stream.of(
-                new Command("blockdev-add", PairCommand.replicationNode(k, secondary)),
-                new Command("blockdev-add", PairCommand.quorumNode(k, secondary, replication)),
-                PairQmp.reopened(k, PairCommand.quorum(k, secondary)));
+        var quorum = PairCommand.quorum(k, secondary);
+        return Stream.concat(
+                Stream.of(
+                        new Command("blockdev-add", PairCommand.replicationNode(k, secondary)),
+                        new Command(
+                                "blockdev-add", PairCommand.quorumNode(k, secondary, replication)),
+                        PairQmp.reopened(k, quorum)),
+                RollingBitmaps.create(quorum));
     }
 }

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.DiskKind;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
+import dev.belay.model.PairPurpose;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.QemuImg;
@@ -108,7 +109,9 @@ final class DiskCopies {
                         .toList();
         for (var k : disks) {
             checkAborted.run();
-            qmp.run("blockdev-add", PairCommand.ownNode(settings, manifest, k, secondary));
+            if (at.purpose() != PairPurpose.MIGRATION) {
+                qmp.run("blockdev-add", PairCommand.ownNode(settings, manifest, k, secondary));
+            }
             qmp.run("blockdev-add", target.node(k, name.apply(k)));
             var here = qmp.size(QemuCommand.vd(k));
             var there = qmp.size(name.apply(k));

@@ -33,7 +33,7 @@ final class FlashWatch {
 
     /** Call this when the guest is paused for the last step. */
     void refuseIfWritten() {
-        if (node.filter(flash -> qmp.noted(flash, BITMAP) > 0).isPresent()) {
+        if (node.filter(flash -> qmp.dirtyBytes(flash).getOrDefault(BITMAP, 0L) > 0).isPresent()) {
             throw new HypervisorException(
                     "the firmware wrote a UEFI variable during the memory copy, which is normal while the guest is booting",
                     true);

@@ -82,15 +82,18 @@ public final class MigrationTarget {
         var epoch = replica.right().epoch();
         var nodes = qmp.nodes().keySet();
         var left =
-                DiskFiles.shared(spec).stream()
+                DiskFiles.openedLast(spec).stream()
                         .filter(k -> nodes.contains(PairCommand.standIn(k, epoch)))
                         .toList();
         if (left.isEmpty()) {
             return;
         }
         var storage = new StorageDaemon(settings, replica.storageQmp());
+        var unopened =
+                left.stream().filter(k -> !nodes.contains(QemuCommand.leg(k, epoch))).toList();
         storage.serveWhenFree(
-                replica.right(), spec, new DiskFiles(settings), left, FREE_LIMIT, () -> {});
+                replica.right(), spec, new DiskFiles(settings), unopened, FREE_LIMIT, () -> {});
+        storage.handOver(replica.right(), spec, unopened);
         for (var k : left) {
             var leg = QemuCommand.leg(k, epoch);
             if (!nodes.contains(leg)) {

@@ -70,6 +70,7 @@ public final class MirrorRaise {
             qmp.run(
                     "blockdev-add",
                     PairCommand.quorumNode(k, mirror, PairCommand.remote(k, mirror)));
+            qmp.all(RollingBitmaps.create(PairCommand.quorum(k, mirror)));
         }
         copies.forgetBitmaps();
         disks.forEach(k -> qmp.reopen(k, PairCommand.quorum(k, mirror)));

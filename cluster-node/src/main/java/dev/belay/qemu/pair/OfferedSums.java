@@ -6,6 +6,7 @@ import dev.belay.qemu.disk.LegSums;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.StorageDaemon;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -13,6 +14,9 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -22,7 +26,14 @@ import org.slf4j.LoggerFactory;
  */
 public final class OfferedSums {
     private static final Logger log = LoggerFactory.getLogger(OfferedSums.class);
+
+    /** Between verifications. */
+    private static final long IDLE_MILLIS = 1000;
+
     private static final long LOOK_MILLIS = 50;
+
+    /** The first file of each offer that has a thread in this process. */
+    private static final Set<Path> SERVED = ConcurrentHashMap.newKeySet();
 
     /** A disk's copy, and where its primary asks for it. */
     private record Offered(Path leg, Path path, SumsFile file) {}
@@ -30,43 +41,77 @@ public final class OfferedSums {
     private OfferedSums() {}
 
     /**
-     * Before a primary knows of this secondary.
+     * Before a primary knows of this secondary. New, empty copies are not worth comparing.
      *
      * @param server which shows it the disks
      */
     public static void offer(QemuSettings settings, Replica replica, PairQmp server) {
-        var offered = new ArrayList<Offered>();
         try {
-            var spec = replica.manifest().spec();
-            var disks = new DiskFiles(settings);
-            boolean isNew = true;
-            for (var k : spec.mirroredDisks()) {
-                var disk = spec.disks().get(k);
-                var leg = disks.file(spec.name(), disk, replica.right().epoch());
-                isNew &= LegSums.isEmpty(leg);
-                var path = replica.files().sums(k);
-                offered.add(new Offered(leg, path, SumsFile.create(path, Files.size(leg))));
-            }
-            if (isNew) {
-                close(offered);
-                end(replica);
-                return;
-            }
-            for (var k : spec.mirroredDisks()) {
-                show(server, k, replica.files().sums(k));
+            for (var k : replica.manifest().spec().mirroredDisks()) {
+                if (!LegSums.isEmpty(leg(settings, replica, k))) {
+                    begin(settings, replica, server);
+                    return;
+                }
             }
         } catch (IOException | RuntimeException e) {
             log.warn(
                     "{} cannot provide disk checksums and will get a full sync",
                     replica.right(),
                     e);
-            close(offered);
+        }
+    }
+
+    /** For a verification. An offer that is still being served stays as it is. */
+    public static void offerAgain(QemuSettings settings, PairHalf half) throws IOException {
+        var replica = half.replica();
+        // That ends the offer for the initial sync, also after a restart of the node.
+        if (half.state().at().isMirror()) {
+            half.whole();
+        }
+        var disks = replica.manifest().spec().mirroredDisks();
+        var first = replica.files().sums(disks.getFirst());
+        if (!Waiting.until(
+                settings.patience(), () -> Files.exists(first) || !SERVED.contains(first))) {
+            throw new IOException("an earlier comparison is still running");
+        }
+        if (SERVED.contains(first)) {
             return;
         }
+        end(replica);
+        var server = half.state().at().isMirror() ? replica.storageQmp() : half.qmp().client();
+        for (var k : disks) {
+            new StorageDaemon(settings, server)
+                    .remove(PairCommand.sums(k), List.of(PairCommand.sums(k)));
+        }
+        begin(settings, replica, new PairQmp(replica.right(), () -> server));
+    }
+
+    private static Path leg(QemuSettings settings, Replica replica, int k) {
+        var spec = replica.manifest().spec();
+        return new DiskFiles(settings)
+                .file(spec.name(), spec.disks().get(k), replica.right().epoch());
+    }
+
+    private static void begin(QemuSettings settings, Replica replica, PairQmp server)
+            throws IOException {
+        var offered = new ArrayList<Offered>();
+        try {
+            for (var k : replica.manifest().spec().mirroredDisks()) {
+                var leg = leg(settings, replica, k);
+                var path = replica.files().sums(k);
+                offered.add(new Offered(leg, path, SumsFile.create(path, Files.size(leg))));
+                show(server, k, path);
+            }
+        } catch (IOException | RuntimeException e) {
+            close(offered);
+            end(replica);
+            throw e;
+        }
+        SERVED.add(offered.getFirst().path);
         Thread.ofPlatform()
                 .daemon()
                 .name("sums-" + replica.right().vm())
-                .start(() -> answer(offered));
+                .start(() -> serve(replica, offered));
     }
 
     private static void show(PairQmp server, int k, Path path) {
@@ -88,40 +133,51 @@ public final class OfferedSums {
                         .put("writable", true));
     }
 
-    private static void answer(List<Offered> offered) {
+    private static void serve(Replica replica, List<Offered> offered) {
         var answered = new long[offered.size()];
+        boolean asked = false;
         try {
-            while (offered.stream().allMatch(one -> Files.exists(one.path))
-                    && Waiting.millis(LOOK_MILLIS)) {
+            while (Waiting.millis(asked && answered[0] == 0 ? IDLE_MILLIS : LOOK_MILLIS)
+                    && Files.exists(offered.getFirst().path)) {
+                // In order, as the primary waits for them.
                 for (int k = 0; k < answered.length; k++) {
                     long question = offered.get(k).file.question();
-                    if (question != answered[k]) {
-                        answer(offered.get(k), question);
+                    if (question != answered[k]
+                            && question == offered.getFirst().file.question()
+                            && (k == 0 || question == answered[k - 1])) {
+                        answer(offered.get(k), offered.getFirst(), question);
                         answered[k] = question;
+                        asked = true;
                     }
                 }
             }
         } catch (IOException e) {
-            log.info("Stopped providing checksums for {}", offered.getFirst().leg, e);
+            log.warn("Stopped providing checksums for {}", replica.right(), e);
         } finally {
             close(offered);
+            end(replica);
+            SERVED.remove(offered.getFirst().path);
         }
     }
 
-    private static void answer(Offered one, long question) throws IOException {
+    /** Gives up when the offer ends, or the first disk gets another question. */
+    private static void answer(Offered one, Offered first, long question) throws IOException {
         long size = Files.size(one.leg);
-        one.file.reading(size, 0, 0);
-        one.file.answer(
-                question,
-                LegSums.of(
-                        one.leg,
-                        question,
-                        (done, total) -> {
-                            if (!Files.exists(one.path)) {
-                                throw new IOException("the checksums are no longer needed");
-                            }
-                            one.file.reading(size, done, total);
-                        }));
+        LegSums.Progress told =
+                (done, total) -> {
+                    if (question == 0
+                            || !Files.exists(one.path)
+                            || first.file.question() != question) {
+                        throw new CancellationException();
+                    }
+                    one.file.reading(size, done, total);
+                };
+        try {
+            told.at(0, 0);
+            one.file.answer(question, LegSums.of(one.leg, question, told, true));
+        } catch (CancellationException _) {
+            log.debug("The checksums of {} are no longer needed", one.leg);
+        }
     }
 
     private static void close(List<Offered> offered) {

@@ -95,9 +95,12 @@ public final class PairCommand {
         return "refill" + k + "." + epoch;
     }
 
-    /** Notes which blocks the second or the mirror of this epoch may lack. */
+    /**
+     * Notes which blocks the peer of this epoch may lack. 0.2.0's "missed" omits unflushed writes,
+     * so it is never used.
+     */
     public static String missed(Epoch epoch) {
-        return "missed." + epoch;
+        return "lacks." + epoch;
     }
 
     /** Whether a node leads from a primary to the other server's disks. */
@@ -209,8 +212,7 @@ public final class PairCommand {
     /**
      * The same machine as that of a VM that runs on another server, to go on with it.
      *
-     * @param elsewhere sizes in bytes of the disks, by their numbers, that the other server uses
-     *     until then
+     * @param elsewhere sizes in bytes of the disks, by their numbers, that QEMU cannot open yet
      */
     public static List<String> target(
             QemuSettings settings,
@@ -341,11 +343,13 @@ public final class PairCommand {
     }
 
     static ObjectNode ownNode(QemuSettings settings, Manifest primary, int k, Epoch epoch) {
-        return QemuCommand.nbd(
+        return QemuCommand.localNode(
                 own(k, epoch),
-                settings.nbdAddress(),
-                primary.nbdPort(),
-                QemuCommand.export(primary.spec(), k, primary.right().epoch()));
+                settings,
+                primary.right().epoch(),
+                primary.spec(),
+                k,
+                primary.nbdPort());
     }
 
     static ObjectNode replicationNode(int k, Epoch epoch) {
@@ -360,8 +364,8 @@ public final class PairCommand {
      * Both must have a write before the guest hears of it. With one of two it would go on alone
      * before anybody has decided that it may.
      */
-    static ObjectNode quorumNode(int k, Epoch epoch, String other) {
-        return quorum(quorum(k, epoch), 2, List.of(own(k, epoch), other));
+    public static ObjectNode quorumNode(int k, Epoch epoch, String other) {
+        return quorum(quorum(k, epoch), 2, List.of(own(k, epoch), other)).put("discard", "unmap");
     }
 
     private static ObjectNode quorum(String name, int threshold, List<String> children) {

@@ -140,7 +140,10 @@ public final class PairHalf {
 
     private void filled() throws IOException {
         legs.filled(replica.right().vm(), replica.right().epoch());
-        OfferedSums.end(replica);
+        // This is repeated, and a later offer belongs to a verification.
+        if (!following.isDone()) {
+            OfferedSums.end(replica);
+        }
     }
 
     /** Done when this secondary is in lockstep and its legs are whole, on the disk. Any thread. */
@@ -234,6 +237,9 @@ public final class PairHalf {
         synchronized (moving) {
             loss.leave(events::leaves);
             following.cancel(false);
+            if (state.isSecondary()) {
+                OfferedSums.end(replica);
+            }
             if (state.stage() == PairState.Stage.LEADING) {
                 gate.stayOpenAtExit(replica.taps());
             }
@@ -263,7 +269,7 @@ public final class PairHalf {
     /** Lets the guest go on over its mirror's disks: the journal says that its own miss a write. */
     public void borrowDisks() throws IOException {
         if (state.stage() == PairState.Stage.MIRRORED) {
-            new DiskBorrowing(this).run();
+            new DiskBorrowing(this).run(legs);
             loss.forget();
             watch.begin();
             replica.becomes(new PairRole.Borrower(state.partner()), events);
@@ -287,6 +293,14 @@ public final class PairHalf {
     /** Its guest writes to this server's disk and to its mirror's. */
     public boolean isMirrored() {
         return state.stage() == PairState.Stage.MIRRORED && replica.isRunning();
+    }
+
+    /** Whether this is a primary whose writes reach both copies, as far as it knows. */
+    public boolean writesToBoth() {
+        return (state.stage() == PairState.Stage.MIRRORED
+                        || state.stage() == PairState.Stage.LEADING)
+                && replica.isRunning()
+                && loss.isTrusted();
     }
 
     /** Tells that this server's disk does not answer: the guest may go on over the mirror's. */

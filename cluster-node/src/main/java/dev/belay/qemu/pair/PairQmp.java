@@ -10,6 +10,7 @@ import dev.belay.qemu.replica.QemuCommand;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -56,7 +57,7 @@ public final class PairQmp {
         return new PairQmp(right, client, newLimit);
     }
 
-    private QmpClient client() {
+    QmpClient client() {
         var now = client.get();
         if (now == null) {
             throw QmpException.of(
@@ -194,21 +195,20 @@ public final class PairQmp {
 
     /** Names of the dirty bitmaps that a node has. */
     public List<String> bitmaps(String node) {
-        var found = new ArrayList<String>();
+        return List.copyOf(dirtyBytes(node).keySet());
+    }
+
+    /** The bytes that each of a node's bitmaps has marked. */
+    public Map<String, Long> dirtyBytes(String node) {
+        var found = new LinkedHashMap<String, Long>();
         node(node)
                 .ifPresent(one ->
                         one.path("dirty-bitmaps")
-                                .forEach(map -> found.add(map.path("name").asText())));
+                                .forEach(map ->
+                                        found.put(
+                                                map.path("name").asText(),
+                                                map.path("count").asLong())));
         return found;
-    }
-
-    /** Bytes that a bitmap has noted. */
-    long noted(String node, String name) {
-        return node(node).stream()
-                .flatMap(one -> one.path("dirty-bitmaps").valueStream())
-                .filter(map -> map.path("name").asText().equals(name))
-                .mapToLong(map -> map.path("count").asLong())
-                .sum();
     }
 
     void addBitmap(String node, String name) {
@@ -221,10 +221,11 @@ public final class PairQmp {
         return QmpClient.arguments().put("node", node).put("name", name);
     }
 
-    /** What one node's notes has the other's of the same name have too, then. */
-    void mergeBitmap(String from, String to, String name) {
-        var arguments = QmpClient.arguments().put("node", to).put("target", name);
-        arguments.putArray("bitmaps").addObject().put("node", from).put("name", name);
+    /** Adds these bitmaps of one node to a bitmap of another, atomically. */
+    void mergeBitmaps(String from, List<String> names, String to, String target) {
+        var arguments = QmpClient.arguments().put("node", to).put("target", target);
+        var sources = arguments.putArray("bitmaps");
+        names.forEach(name -> sources.add(bitmap(from, name)));
         run("block-dirty-bitmap-merge", arguments);
     }
 

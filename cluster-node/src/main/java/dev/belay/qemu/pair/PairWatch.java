@@ -59,6 +59,9 @@ final class PairWatch {
 
     void begin() {
         var thread = Thread.ofVirtual().name("pair-" + half.replica().right().vm());
+        if (!half.state().isSecondary()) {
+            thread.start(() -> RollingBitmaps.keepRolling(half, settings.peerFlush()));
+        }
         switch (half.state().at().purpose()) {
             case LOCKSTEP -> thread.start(this::watch);
             case MIRROR -> {

@@ -12,9 +12,9 @@ import java.nio.file.StandardOpenOption;
  * server shows it beside the disks.
  *
  * <pre>
- *  block 0   the question: a number that was never used before
+ *  block 0   the question: a number that was never used before, and the key of the hashes
  *  block 1   the question that is answered below, 0 while none is; size of the disk; size of a
- *            chunk; bytes read so far, and how many will be
+ *            chunk; bytes read so far, and how many will be; 1 if an even question selects XXH64
  *  block 2…  the hashes
  * </pre>
  */
@@ -73,12 +73,13 @@ final class SumsFile implements AutoCloseable {
 
     private void head(long question, long diskSize, long done, long total) throws IOException {
         write(
-                ByteBuffer.allocate(5 * Long.BYTES)
+                ByteBuffer.allocate(6 * Long.BYTES)
                         .putLong(question)
                         .putLong(diskSize)
                         .putLong(LegSums.chunk(diskSize))
                         .putLong(done)
                         .putLong(total)
+                        .putLong(1)
                         .flip(),
                 BLOCK);
     }
@@ -95,7 +96,8 @@ final class SumsFile implements AutoCloseable {
     }
 
     /** What the primary has got of it. */
-    record Answer(long question, long diskSize, long chunk, long done, long total) {
+    record Answer(
+            long question, long diskSize, long chunk, long done, long total, boolean hasFastHash) {
         static Answer in(byte[] file) throws IOException {
             if (file.length < SUMS) {
                 throw new IOException(
@@ -103,7 +105,12 @@ final class SumsFile implements AutoCloseable {
             }
             var head = ByteBuffer.wrap(file, BLOCK, BLOCK);
             return new Answer(
-                    head.getLong(), head.getLong(), head.getLong(), head.getLong(), head.getLong());
+                    head.getLong(),
+                    head.getLong(),
+                    head.getLong(),
+                    head.getLong(),
+                    head.getLong(),
+                    head.getLong() == 1);
         }
 
         /** Fails when it is the answer to another question. */

@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.LinkedHashMap;
+import java.util.stream.Stream;
 
 /**
  * QEMU empties a secondary's overlays at each checkpoint, with eight flushes per disk while the
@@ -53,7 +54,18 @@ public final class UnflushedOverlays {
         var arguments = QmpClient.arguments();
         var options = arguments.putArray("options");
         overlays.forEach((name, file) -> options.add(named(name, file, false)));
-        qmp.run("blockdev-reopen", arguments);
+        // The first commands write out qcow2's cached metadata, which fsync cannot see.
+        qmp.all(
+                Stream.concat(
+                        overlays.keySet().stream()
+                                .map(name ->
+                                        new PairQmp.Command(
+                                                "human-monitor-command",
+                                                QmpClient.arguments()
+                                                        .put(
+                                                                "command-line",
+                                                                "qemu-io " + name + " flush"))),
+                        Stream.of(new PairQmp.Command("blockdev-reopen", arguments))));
         for (var file : overlays.values()) {
             DurableFile.force(file, StandardOpenOption.WRITE);
         }

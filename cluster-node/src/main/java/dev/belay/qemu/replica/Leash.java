@@ -13,6 +13,7 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -147,7 +148,7 @@ public final class Leash {
             Role role,
             LongSupplier lease,
             List<String> program) {
-        var command = new ArrayList<String>();
+        var command = environment(settings, role);
         command.addAll(
                 List.of(
                         settings.leash().toString(),
@@ -198,6 +199,24 @@ public final class Leash {
                 new ProcessId(status.child(), status.childStart()),
                 // The leash may already have exited if its child failed immediately.
                 ProcessId.of(status.leash()).orElse(new ProcessId(status.leash(), 0)));
+    }
+
+    /** The watchdog is statically linked, and only passes these variables on. */
+    private static List<String> environment(QemuSettings settings, Role role) {
+        var command = new ArrayList<>(List.of("env"));
+        if (role == Role.STORAGE) {
+            // Otherwise each large request maps and faults in a new buffer.
+            command.add(
+                    "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=33554432:glibc.malloc.trim_threshold=67108864");
+        }
+        if (Files.exists(settings.seekLibrary())) {
+            command.add(
+                    "LD_PRELOAD=%s %s"
+                            .formatted(
+                                    settings.seekLibrary(),
+                                    System.getenv().getOrDefault("LD_PRELOAD", "")));
+        }
+        return command;
     }
 
     private static String numeric(String address) {

@@ -12,6 +12,9 @@ import java.util.Optional;
  * @param startTicks field 22 of {@code /proc/<pid>/stat}
  */
 public record ProcessId(long pid, long startTicks) {
+    /** Never alive. */
+    static final ProcessId NONE = new ProcessId(0, 0);
+
     private static final int STATE = 0;
     private static final int START_TICKS = 19;
 

@@ -11,6 +11,7 @@ import dev.belay.model.GuestSystem;
 import dev.belay.model.Level;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmSpec;
+import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.ReplicaFiles.Role;
 import java.nio.charset.StandardCharsets;
@@ -48,6 +49,13 @@ public final class QemuCommand {
     private static final String USB_SLOT = "0x1d";
     private static final String SANDBOX =
             "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny";
+
+    /**
+     * With vhost these features depend on the kernel, and would block migration to an older one.
+     */
+    private static final String PORTABLE_VHOST =
+            ",queue_reset=off,guest_tunnel=off,guest_tunnel_csum=off,host_tunnel=off,host_tunnel_csum=off";
+
     private static final String UEFI = "uefi0";
     private static final String DEVICE = "vblk";
     private static final Pattern DEVICE_PATH = Pattern.compile("/" + DEVICE + "(\\d{1,3})(/|$)");
@@ -305,10 +313,12 @@ public final class QemuCommand {
     }
 
     public static void nic(VmSpec spec, int k, String tap, List<String> line) {
+        boolean vhost = spec.nics().get(k).vhost();
         line.addAll(
                 List.of(
                         "-netdev",
-                        "tap,id=hn" + k + ",vhost=off,ifname=" + tap + ",script=no,downscript=no"));
+                        "tap,id=hn%s,vhost=%s,ifname=%s,script=no,downscript=no"
+                                .formatted(k, vhost ? "on" : "off", tap)));
         line.addAll(
                 List.of(
                         "-device",
@@ -320,7 +330,8 @@ public final class QemuCommand {
                                 + ",mac="
                                 + spec.nics().get(k).mac()
                                 + ",romfile=,addr="
-                                + slot(FIRST_NIC_SLOT + k)));
+                                + slot(FIRST_NIC_SLOT + k)
+                                + (vhost ? PORTABLE_VHOST : "")));
     }
 
     private static String card(CardModel model) {
@@ -340,7 +351,7 @@ public final class QemuCommand {
         return nodes;
     }
 
-    /** The storage daemon's copy of a disk. */
+    /** This server's copy of a disk. */
     public static List<String> leg(
             QemuSettings settings, Epoch epoch, VmSpec spec, int k, int port) {
         return List.of("-blockdev", legNode(settings, epoch, spec, k, port).toString());
@@ -348,8 +359,19 @@ public final class QemuCommand {
 
     public static ObjectNode legNode(
             QemuSettings settings, Epoch epoch, VmSpec spec, int k, int port) {
-        var leg = nbd(leg(k, epoch), settings.nbdAddress(), port, export(spec, k, epoch));
-        return spec.disks().get(k).readOnly() ? leg.put("read-only", true) : leg;
+        return localNode(leg(k, epoch), settings, epoch, spec, k, port);
+    }
+
+    /** A node for this server's copy of a disk. */
+    public static ObjectNode localNode(
+            String name, QemuSettings settings, Epoch epoch, VmSpec spec, int k, int port) {
+        var disk = spec.disks().get(k);
+        if (disk.fastPath()) {
+            return DiskNodes.direct(
+                    name, disk, k, new DiskFiles(settings).file(spec.name(), disk, epoch));
+        }
+        var leg = nbd(name, settings.nbdAddress(), port, export(spec, k, epoch));
+        return disk.readOnly() ? leg.put("read-only", true) : leg;
     }
 
     /** What the guest's disk stands on, whatever is below it. */
@@ -433,6 +455,9 @@ public final class QemuCommand {
                         "chardev=qmp0,mode=control",
                         files,
                         Role.STORAGE));
+        // Polling would take CPU time from the guests.
+        line.addAll(
+                List.of("--object", "iothread,id=" + StorageDaemon.IOTHREAD + ",poll-max-ns=0"));
         return line;
     }
 

@@ -397,6 +397,21 @@ public final class Replica {
         killMain();
     }
 
+    /**
+     * Kills a QEMU that is stuck on its local disks, and reports the end without waiting for it.
+     * Only once those are outdated: the guest never runs again, but pending writes may still reach
+     * them.
+     */
+    public void abandon() throws IOException {
+        var stuck = manifest.qemu().orElseThrow().program();
+        StuckQemu.record(files, stuck);
+        end.killedFor("killed because its fast-path disk is not responding");
+        stuck.kill();
+        leaveDisks();
+        record(manifest.withQemu(new Manifest.Leashed(ProcessId.NONE, ProcessId.NONE)));
+        end.soon();
+    }
+
     public void killMain() {
         main().ifPresent(leashed -> leashed.program().kill());
     }

@@ -25,6 +25,7 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         grants.reset(confined);
         var own = checksums();
         own.add(Grant.socket(replica.files().qmp(Role.STORAGE)));
+        own.add(Grant.read(settings.seekLibrary().toString()));
         grants.set("own", own);
     }
 
@@ -53,6 +54,11 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         qemu().reset(confined);
         qemu().set(STARTUP, startup());
         qemu().set("own", own());
+        for (var disk : spec().disks()) {
+            if (confined && disk.fastPath()) {
+                qemu().set("disk-" + disk.name(), disk(disk));
+            }
+        }
     }
 
     /**
@@ -63,13 +69,17 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
     }
 
     private List<Grant> startup() {
-        var read = new ArrayList<>(List.of(replica.files().seed().toString()));
+        var read =
+                new ArrayList<>(
+                        List.of(
+                                replica.files().seed().toString(),
+                                settings.seekLibrary().toString()));
         spec().boot().ifPresent(boot -> read.addAll(List.of(boot.kernel(), boot.initrd())));
         spec().cdroms().forEach(drive -> drive.image().ifPresent(read::add));
         settings.uefi().code(spec().firmware()).map(Path::toString).ifPresent(read::add);
         return Stream.concat(
                         read.stream().map(Grant::read),
-                        Stream.of(Grant.write("/dev/kvm"), Grant.write("/dev/net/tun")))
+                        Stream.of("/dev/kvm", "/dev/net/tun", "/dev/vhost-net").map(Grant::write))
                 .toList();
     }
 

@@ -96,9 +96,12 @@ public final class ReplicaQmp {
         }
     }
 
-    /** The file of a disk as the storage daemon has it open. Blocks. */
+    /** The file of a disk as this server has it open. Blocks. */
     Optional<Path> fileOf(int disk) {
-        var client = storageQmp;
+        var client =
+                DiskNodes.isHandedOver(replica.manifest().spec().disks().get(disk))
+                        ? qmp
+                        : storageQmp;
         if (client == null || !client.isOpen()) {
             return Optional.empty();
         }

@@ -2,7 +2,6 @@ package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmSpec;
@@ -26,6 +25,8 @@ import java.util.stream.Collectors;
 
 /** Gives a storage daemon its disks, by QMP. Blocks. */
 public final class StorageDaemon {
+    static final String IOTHREAD = "io0";
+
     private static final int PORT_ATTEMPTS = 5;
     private static final long LONGEST_PAUSE = 1000;
     private static final Pattern IN_USE = Pattern.compile("Failed to (get|lock)\\b");
@@ -57,7 +58,7 @@ public final class StorageDaemon {
         for (var k : disks) {
             var disk = spec.disks().get(k);
             var path = files.file(spec.name(), disk, right.epoch());
-            var answer = export(right, spec, k);
+            var answer = send("block-export-add", export(right, spec, k).put("iothread", IOTHREAD));
             // Who only reads the file keeps it from being written, not from being opened.
             exported.add(() -> added(disk, path, answer));
         }
@@ -97,7 +98,7 @@ public final class StorageDaemon {
         for (var k : disks) {
             var disk = spec.disks().get(k);
             var path = files.file(spec.name(), disk, right.epoch());
-            for (var node : nodes(disk, k, path)) {
+            for (var node : DiskNodes.served(disk, k, path)) {
                 while (!opened.contains(node.path("node-name").asText())
                         && !isAdded(
                                 node, disk, path, System.nanoTime() - begun > limit.toNanos())) {
@@ -107,7 +108,14 @@ public final class StorageDaemon {
             }
             var export = QemuCommand.export(spec, k, right.epoch());
             if (!exported.contains(export)) {
-                Waiting.reply(export(right, spec, k));
+                var arguments = export(right, spec, k);
+                // A daemon that 0.2.0 started has none.
+                if (Waiting.reply(send("qom-list", QmpClient.arguments().put("path", "/objects")))
+                        .findValuesAsText("name")
+                        .contains(IOTHREAD)) {
+                    arguments.put("iothread", IOTHREAD);
+                }
+                Waiting.reply(send("block-export-add", arguments));
             }
         }
     }
@@ -141,64 +149,57 @@ public final class StorageDaemon {
         }
     }
 
-    private CompletionStage<JsonNode> export(RunRight right, VmSpec spec, int k) {
+    private static ObjectNode export(RunRight right, VmSpec spec, int k) {
         var name = QemuCommand.export(spec, k, right.epoch());
-        return send(
-                "block-export-add",
-                QmpClient.arguments()
-                        .put("type", "nbd")
-                        .put("id", name)
-                        .put("node-name", "leg" + k)
-                        .put("name", name)
-                        .put("writable", !spec.disks().get(k).readOnly()));
+        return QmpClient.arguments()
+                .put("type", "nbd")
+                .put("id", name)
+                .put("node-name", "leg" + k)
+                .put("name", name)
+                .put("writable", !spec.disks().get(k).readOnly());
     }
 
     /** Each of the answers waits for its own. */
     private List<Runnable> open(RunRight right, VmSpec spec, int k, DiskFiles files) {
         var disk = spec.disks().get(k);
         var path = files.file(spec.name(), disk, right.epoch());
-        return nodes(disk, k, path).stream()
+        return DiskNodes.served(disk, k, path).stream()
                 .map(node -> send("blockdev-add", node))
                 .<Runnable>map(answer -> () -> added(disk, path, answer))
                 .toList();
     }
 
-    /** From the file up. */
-    private static List<ObjectNode> nodes(DiskSpec disk, int k, Path path) {
-        var file =
-                QmpClient.arguments()
-                        .put("driver", "file")
-                        .put("node-name", "file" + k)
-                        .put("filename", path.toString())
-                        .put("discard", "unmap");
-        // Without locks a second writer goes unseen; an overlay is nobody else's.
-        file.put("locking", disk.kind() == DiskKind.EPHEMERAL ? "auto" : "on");
-        file.putObject("cache").put("direct", DiskFiles.bypassesCache(path));
-        var leg =
-                QmpClient.arguments()
-                        .put("driver", DiskFiles.format(disk))
-                        .put("node-name", "leg" + k)
-                        .put("file", "lock" + k)
-                        .put("discard", "unmap");
-        var nodes = List.of(file, lock(k), leg);
-        if (disk.readOnly()) {
-            nodes.forEach(node -> node.put("read-only", true));
+    /** Closes the disks among these that QEMU opens itself. May be repeated. */
+    public void handOver(RunRight right, VmSpec spec, List<Integer> disks) {
+        for (var k : disks) {
+            if (DiskNodes.isHandedOver(spec.disks().get(k))) {
+                remove(
+                        QemuCommand.export(spec, k, right.epoch()),
+                        List.of("leg" + k, "lock" + k, "file" + k));
+            }
         }
-        return nodes;
     }
 
-    /**
-     * An NBD export shares its file with other writers, and so does raw above it: two servers would
-     * both get a "lock" on the same file. This filter refuses to share, and does nothing else.
-     */
-    private static ObjectNode lock(int k) {
-        var node =
-                QmpClient.arguments()
-                        .put("driver", "blkdebug")
-                        .put("node-name", "lock" + k)
-                        .put("image", "file" + k);
-        node.putArray("unshare-child-perms").add("write").add("resize");
-        return node;
+    /** Removes an export, and then these nodes, as far as they exist. */
+    public void remove(String export, List<String> nodes) {
+        if (names("query-block-exports", "id").contains(export)) {
+            Waiting.reply(
+                    send(
+                            "block-export-del",
+                            QmpClient.arguments().put("id", export).put("mode", "hard")));
+            if (!Waiting.until(
+                    settings.patience(),
+                    () -> !names("query-block-exports", "id").contains(export))) {
+                throw new HypervisorException("The NBD export " + export + " is still busy.", true);
+            }
+        }
+        nodes.stream()
+                .filter(names("query-named-block-nodes", "node-name")::contains)
+                .forEach(node ->
+                        Waiting.reply(
+                                send(
+                                        "blockdev-del",
+                                        QmpClient.arguments().put("node-name", node))));
     }
 
     private static void added(DiskSpec disk, Path path, CompletionStage<JsonNode> answer) {

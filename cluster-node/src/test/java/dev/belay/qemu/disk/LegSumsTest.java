@@ -6,7 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.belay.qemu.disk.LegSums.Range;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -17,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 class LegSumsTest {
     private static final int MOST = 100;
     private static final int CHUNK = 256 * 1024;
-    private static final long KEY = 5;
+    private static final long KEY = 4;
 
     /** Its last chunk is a part of one. */
     private static final int SIZE = 8 * CHUNK + 512;
@@ -85,7 +87,7 @@ class LegSumsTest {
     @Test
     void anotherKeyMakesOtherHashes() throws IOException {
         var one = leg("one", SIZE);
-        assertThat(LegSums.of(one, KEY + 1, (_, _) -> {}).differing(sums(one), MOST))
+        assertThat(LegSums.of(one, KEY + 2, (_, _) -> {}).differing(sums(one), MOST))
                 .containsExactly(new Range(0, SIZE));
     }
 
@@ -136,5 +138,27 @@ class LegSumsTest {
         long tebibyte = 1L << 40;
         assertThat(LegSums.length(30L << 30)).isEqualTo(30 * 4096 * LegSums.LENGTH);
         assertThat(LegSums.length(16 * tebibyte)).isLessThanOrEqualTo(8 << 20);
+    }
+
+    @Test
+    void anOddKeyGivesTheHashesOfTheLastRelease() throws Exception {
+        var bytes = new byte[CHUNK];
+        new Random(1).nextBytes(bytes);
+        var md5 = MessageDigest.getInstance("MD5");
+        md5.update(new byte[] {0, 0, 0, 0, 0, 0, 0, 5});
+
+        assertThat(LegSums.of(Files.write(dir.resolve("one"), bytes), 5, (_, _) -> {}).bytes())
+                .isEqualTo(md5.digest(bytes));
+    }
+
+    @Test
+    void aChunkOfSeveralReadsIsHashedWhole() throws IOException {
+        long size = 1L << 40;
+        var one = leg("one", size);
+        var other = leg("other", size);
+        write(one, 0, (byte) 0);
+        assertThat(differing(one, other)).isEmpty();
+        write(one, 0, (byte) 1);
+        assertThat(differing(one, other)).containsExactly(new Range(0, LegSums.chunk(size)));
     }
 }

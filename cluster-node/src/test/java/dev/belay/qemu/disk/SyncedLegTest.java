@@ -22,6 +22,8 @@ import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** What a copy of a disk is worth after its server has booted anew. */
 class SyncedLegTest {
@@ -136,5 +138,21 @@ class SyncedLegTest {
         legs.filled(VM, EPOCH.next());
         Files.writeString(legs.paths().baseFile(VM), old.replace(Boot.current(), "another"));
         assertThat(legs.makeAnew(SPEC, EPOCH.next().next(), Past.RAN, false)).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"2,false,false", "3,false,true", "3,true,false"})
+    void afterAPowerCutTheSameFileCountsOnceAllPrimariesTrackUnflushedWrites(
+            int version, boolean replaced, boolean counts) throws IOException {
+        reboot();
+        if (replaced) {
+            Files.move(
+                    Files.copy(leg(), leg().resolveSibling("other")),
+                    leg(),
+                    StandardCopyOption.REPLACE_EXISTING);
+        }
+        legs = new LegFiles(NoQemu.in(dir, Optional.empty()), version);
+
+        assertThat(heldForTheNext().isPresent()).isEqualTo(counts);
     }
 }

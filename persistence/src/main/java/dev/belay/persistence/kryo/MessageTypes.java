@@ -107,8 +107,10 @@ public final class MessageTypes implements KryoTypes {
         registry.part(614, BackupJob.Offline.class);
         registry.part(615, BackupOptions.class);
         registry.part(616, BackupContext.class);
+        registry.message(618, "node.VerifyDisks", ServerDesk.VerifyDisks.class);
         registry.since(
                 3,
+                ServerDesk.VerifyDisks.class,
                 ServerDesk.StartBackup.class,
                 BackupJob.class,
                 BackupJob.InUse.class,

@@ -34,8 +34,8 @@ public final class ModelTypes implements KryoTypes {
         registry.part(103, Incarnation.class);
         registry.part(104, RunRight.class);
         registry.growing(105, UsualVm.SPEC, 11, 17, 20);
-        registry.growing(106, UsualVm.DISK, 6, 7);
-        registry.growing(107, UsualVm.NIC, 3, 4);
+        registry.growing(106, UsualVm.DISK, 6, 7, 9);
+        registry.growing(107, UsualVm.NIC, 3, 4, 5);
         registry.growing(108, UsualVm.BOOT, 3);
         registry.growing(109, UsualVm.PLACEMENT, 3);
         registry.part(110, Level.class);

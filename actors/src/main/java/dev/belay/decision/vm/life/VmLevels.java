@@ -35,7 +35,7 @@ public final class VmLevels {
         return switch (level) {
             case RESTART -> Optional.empty();
             case COMPONENT -> onTwo(spec, level);
-            case SYSTEM -> secureBoot(spec).or(() -> onTwo(spec, level));
+            case SYSTEM -> secureBoot(spec).or(() -> directIo(spec)).or(() -> onTwo(spec, level));
         };
     }
 
@@ -43,6 +43,21 @@ public final class VmLevels {
         return spec.firmware() == Firmware.UEFI_SECURE
                 ? refused(
                         "Level SYSTEM does not support Secure Boot: checkpoints exclude the flash memory that holds the keys, so the VM could become unbootable after a failover. Use level COMPONENT, or set firmware: uefi")
+                : Optional.empty();
+    }
+
+    private static Optional<Rejected<VmEvent, VmAction>> directIo(VmSpec spec) {
+        var remedy =
+                ". Use level COMPONENT, or remove that option from the VM's file while the VM is stopped";
+        if (spec.usesFastPath()) {
+            return refused(
+                    "Level SYSTEM does not support fastPath: a hung disk would block QEMU itself, which lockstep must be able to stop"
+                            + remedy);
+        }
+        return spec.usesVhost()
+                ? refused(
+                        "Level SYSTEM does not support vhost: its packets bypass QEMU, where lockstep compares them"
+                                + remedy)
                 : Optional.empty();
     }
 

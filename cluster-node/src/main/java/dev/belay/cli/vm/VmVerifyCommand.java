@@ -1,0 +1,82 @@
+package dev.belay.cli.vm;
+
+import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.Session;
+import dev.belay.cli.common.Target;
+import java.io.IOException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code belay vm verify}. */
+@Command(
+        name = "verify",
+        description = {
+            "Compare both copies of a running VM's mirrored disks, and repair any differences.",
+            "The copy on the VM's own server wins. During a repair, the VM keeps running but is unprotected. Ctrl-C cancels the comparison.",
+            "Exit codes: 0 identical or repaired, 1 differences remain or the comparison failed."
+        },
+        mixinStandardHelpOptions = true)
+final class VmVerifyCommand extends VmSubcommand {
+    @Parameters(paramLabel = "<name>", description = "VM name")
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private String name;
+
+    @Option(names = "--no-repair", description = "Only report differences")
+    private boolean noRepair;
+
+    private boolean stillDiffers;
+
+    @Override
+    public Integer call() {
+        int code = run(this::verify);
+        return stillDiffers ? Target.FAILED : code;
+    }
+
+    private void verify(Session session) throws IOException, InterruptedException {
+        var done =
+                session.follow(
+                                "POST",
+                                ApiPaths.vm(name) + "/verify?repair=" + !noRepair,
+                                name,
+                                "WARNING: %s: ".formatted(name),
+                                "The verification failed: ")
+                        .orElseThrow(() ->
+                                new CliException(
+                                        "Lost the connection to the server that was verifying the disks.",
+                                        "Try again."));
+        var result = ApiClient.MAPPER.readTree(done.text());
+        var disks = result.path("differingBytes");
+        boolean repaired = result.path("repaired").asBoolean();
+        stillDiffers = !repaired && disks.valueStream().anyMatch(bytes -> bytes.asLong() > 0);
+        if (session.json()) {
+            session.println(done.text());
+            return;
+        }
+        for (var disk : disks.properties()) {
+            long bytes = disk.getValue().asLong();
+            session.println(
+                    "Disk '%s': the copies on %s and %s %s."
+                            .formatted(
+                                    disk.getKey(),
+                                    done.server(),
+                                    result.path("peer").asText(),
+                                    bytes == 0
+                                            ? "are identical"
+                                            : "differ in at least %d bytes".formatted(bytes)));
+        }
+        if (repaired) {
+            session.println(
+                    "Repaired from the copy on %s. Check both servers' drives and memory."
+                            .formatted(done.server()));
+        } else if (stillDiffers) {
+            session.println(
+                    noRepair
+                            ? "Nothing was changed. To repair from the copy on %s, run: belay vm verify %s"
+                                    .formatted(done.server(), name)
+                            : "The resync has not completed. See: belay vm show " + name);
+        }
+    }
+}

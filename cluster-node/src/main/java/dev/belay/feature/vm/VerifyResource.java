@@ -1,0 +1,90 @@
+package dev.belay.feature.vm;
+
+import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.entity.Reply;
+import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
+import dev.belay.http.Carrier;
+import dev.belay.http.Query;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
+import dev.belay.model.RunRight;
+import dev.belay.server.GuestStreams;
+import dev.belay.server.ServerDesk;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+
+/** {@code /vms/{name}/verify}: compares a running VM's disk copies, and streams the progress. */
+record VerifyResource(ApiContext api) implements Resource {
+    private static final int SINCE = 3;
+
+    @Override
+    public void register(RouteTable routes) {
+        routes.onNamed("verifyVm", this::verify);
+    }
+
+    private CompletionStage<HttpResponse> verify(String name, HttpRequest request) {
+        boolean repair = Query.of(request, "repair").flag("repair", true);
+        var vm = VmResource.name(name);
+        return VmResource.finder(api)
+                .apply(vm)
+                .thenCompose(state -> api.carrier().within(begin(state, repair)))
+                .thenApply(begun ->
+                        Carrier.done(
+                                begun,
+                                Carrier.conflict(
+                                        "Check the VM's status: belay vm show %s.".formatted(vm))))
+                .thenApply(Answers::progress);
+    }
+
+    private CompletionStage<Reply<GuestStreams>> begin(VmState.Present vm, boolean repair) {
+        var refusal = api.reader().versionRefusal(SINCE).or(() -> refusal(vm));
+        if (refusal.isPresent()) {
+            return CompletableFuture.completedFuture(Reply.conflict(refusal.get()));
+        }
+        return open(Rights.secondary(vm).orElseThrow(), repair)
+                .thenCompose(prepared ->
+                        prepared instanceof Reply.Done<GuestStreams>(var peer)
+                                ? open(Rights.right(vm).orElseThrow(), repair)
+                                        .thenApply(begun -> joined(peer, begun))
+                                : CompletableFuture.completedFuture(prepared));
+    }
+
+    /** The peer's stream is empty, but stays open until somebody reads it. */
+    private static Reply<GuestStreams> joined(GuestStreams peer, Reply<GuestStreams> begun) {
+        return begun instanceof Reply.Done<GuestStreams>(var lines)
+                ? new Reply.Done<>(
+                        new GuestStreams(
+                                lines.fromGuest().merge(peer.listening()), lines.toGuest()))
+                : begun;
+    }
+
+    private CompletionStage<Reply<GuestStreams>> open(RunRight replica, boolean repair) {
+        return api.servers()
+                .open(
+                        replica.server(),
+                        replyTo -> new ServerDesk.VerifyDisks(replica, repair, replyTo));
+    }
+
+    private static Optional<String> refusal(VmState.Present state) {
+        var vm = state.vm();
+        if (!vm.spec().isMirrored()) {
+            return Optional.of(
+                    "VM '%s' has no mirrored disks to verify".formatted(vm.spec().name()));
+        }
+        boolean hasTwo =
+                state instanceof VmState.Lockstep
+                        || (state instanceof VmState.Running
+                                && vm.mirror().isPresent()
+                                && vm.lender().isEmpty());
+        return hasTwo
+                ? Optional.empty()
+                : Optional.of(
+                        "VM '%s' must be running, with both disk copies in sync, to be verified"
+                                .formatted(vm.spec().name()));
+    }
+}

@@ -1,0 +1,147 @@
+package dev.belay.qemu;
+
+import dev.belay.model.RunRight;
+import dev.belay.model.VmName;
+import dev.belay.os.Waiting;
+import dev.belay.qemu.host.StepNews;
+import dev.belay.qemu.pair.DiskVerification;
+import dev.belay.qemu.pair.OfferedSums;
+import dev.belay.qemu.pair.PairHalf;
+import dev.belay.replica.GuestLine;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Runs this server's part of {@code belay vm verify}, once per VM at a time. */
+final class Verifications {
+    private static final Logger log = LoggerFactory.getLogger(Verifications.class);
+
+    /** How long a repair waits while no resync is running. */
+    private static final Duration RESYNC_BEGINS = Duration.ofMinutes(2);
+
+    private final SharedParts shared;
+    private final Pairs pairs;
+    private final Set<VmName> running = ConcurrentHashMap.newKeySet();
+
+    Verifications(SharedParts shared, Pairs pairs) {
+        this.shared = shared;
+        this.pairs = pairs;
+    }
+
+    /** Call it in the VM's turn. */
+    GuestLine begin(RunRight right, boolean repair) throws IOException {
+        var half =
+                pairs.find(right)
+                        .filter(one ->
+                                one.state().isSecondary()
+                                        ? one.loss().isTrusted()
+                                        : one.writesToBoth())
+                        .orElseThrow(() ->
+                                new HypervisorException(
+                                        "VM '%s' has just lost its second disk copy"
+                                                .formatted(right.vm()),
+                                        false));
+        var job = new Job();
+        if (half.state().isSecondary()) {
+            OfferedSums.offerAgain(shared.settings(), half);
+            job.news.end();
+        } else if (running.add(right.vm())) {
+            Thread.ofPlatform()
+                    .daemon()
+                    .name("verify-" + right.vm())
+                    .start(() -> job.run(half, repair));
+        } else {
+            throw new HypervisorException(
+                    "VM '%s' is already being verified".formatted(right.vm()), false);
+        }
+        return job;
+    }
+
+    private final class Job implements GuestLine {
+        private final StepNews news = new StepNews();
+        private volatile boolean canceled;
+
+        private void run(PairHalf half, boolean repair) {
+            var vm = half.replica().right().vm();
+            Map<String, Object> result;
+            try {
+                result = verify(half, repair);
+            } catch (IOException | RuntimeException e) {
+                log.warn("Verification of {} failed", vm, e);
+                result = Map.of("done", false, "error", String.valueOf(e.getMessage()));
+            } finally {
+                running.remove(vm);
+            }
+            news.tell(result);
+            news.end();
+        }
+
+        private Map<String, Object> verify(PairHalf half, boolean repair) throws IOException {
+            var right = half.replica().right();
+            var verification = new DiskVerification(shared.settings(), half, () -> canceled);
+            var bytes = verification.compare(news::percent);
+            boolean differs = bytes.values().stream().anyMatch(count -> count > 0);
+            if (differs) {
+                log.warn("The disk copies of {} differ. Bytes per disk: {}", right.vm(), bytes);
+            }
+            if (differs && repair) {
+                shared.work().aloneStep(right.vm(), verification::outdatePeer);
+                news.tell(
+                        Map.of(
+                                "done",
+                                false,
+                                "warning",
+                                "the copies differ; the VM is unprotected until the resync completes"));
+                news.percent(95);
+            }
+            return Map.of(
+                    "done",
+                    true,
+                    "server",
+                    right.server().value(),
+                    "peer",
+                    half.state().partner().server().value(),
+                    "differingBytes",
+                    bytes,
+                    "repaired",
+                    differs && repair && awaitResync(half));
+        }
+
+        private boolean awaitResync(PairHalf old) {
+            long since = System.nanoTime();
+            while (!canceled && old.replica().isRunning() && Waiting.millis(100)) {
+                var next = pairs.find(old.replica().right()).filter(half -> half != old);
+                if (next.filter(PairHalf::writesToBoth).isPresent()) {
+                    return true;
+                }
+                if (next.isPresent()) {
+                    since = System.nanoTime();
+                } else if (System.nanoTime() - since > RESYNC_BEGINS.toNanos()) {
+                    break;
+                }
+            }
+            return false;
+        }
+
+        @Override
+        public byte[] read() throws IOException {
+            return news.next();
+        }
+
+        @Override
+        public void write(byte[] bytes) {
+            throw new UnsupportedOperationException("A verification stream is read-only.");
+        }
+
+        @Override
+        public void close() {
+            canceled = true;
+            news.end();
+        }
+    }
+}

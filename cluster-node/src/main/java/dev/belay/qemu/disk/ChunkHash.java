@@ -1,0 +1,72 @@
+package dev.belay.qemu.disk;
+
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import net.jpountz.xxhash.XXHashFactory;
+
+/**
+ * The keyed hash of one chunk. An even key selects XXH64, and an odd key MD5, which is all that
+ * 0.2.0 knows.
+ */
+interface ChunkHash {
+    /** Both servers must split a chunk into the same parts. */
+    void update(ByteBuffer part);
+
+    /** Returns at most {@link LegSums#LENGTH} bytes. */
+    byte[] result();
+
+    static boolean isFast(long key) {
+        return key % 2 == 0;
+    }
+
+    static ChunkHash begin(long key) {
+        return isFast(key) ? new Xxh64(key) : new Md5(key);
+    }
+
+    private static byte[] bytes(long number) {
+        return ByteBuffer.allocate(Long.BYTES).putLong(number).array();
+    }
+
+    final class Xxh64 implements ChunkHash {
+        private static final XXHashFactory LIBRARY = XXHashFactory.fastestInstance();
+        private long state;
+
+        private Xxh64(long key) {
+            state = key;
+        }
+
+        @Override
+        public void update(ByteBuffer part) {
+            state = LIBRARY.hash64().hash(part, state);
+        }
+
+        @Override
+        public byte[] result() {
+            return bytes(state);
+        }
+    }
+
+    final class Md5 implements ChunkHash {
+        private final MessageDigest digest;
+
+        private Md5(long key) {
+            try {
+                digest = MessageDigest.getInstance("MD5");
+            } catch (NoSuchAlgorithmException e) {
+                throw new AssertionError("MD5 is unavailable", e);
+            }
+            digest.update(bytes(key));
+        }
+
+        @Override
+        public void update(ByteBuffer part) {
+            digest.update(part);
+        }
+
+        @Override
+        public byte[] result() {
+            return digest.digest();
+        }
+    }
+}

@@ -1,0 +1,136 @@
+package dev.belay.qemu.pair;
+
+import dev.belay.qemu.replica.QemuCommand;
+import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+
+/**
+ * Reads, writes and flushes one NBD export, a request at a time. qemu-img cannot flush an export,
+ * and would cost a process per request. Blocks.
+ */
+final class NbdClient implements AutoCloseable {
+    private static final long GREETING = 0x4e42444d41474943L;
+    private static final long OPTION = 0x49484156454f5054L;
+    private static final int FIXED_NEWSTYLE_WITHOUT_PADDING = 3;
+    private static final int EXPORT_NAME = 1;
+    private static final int REQUEST = 0x25609513;
+    private static final int REPLY = 0x67446698;
+    private static final int READ = 0;
+    private static final int WRITE = 1;
+    private static final int DISCONNECT = 2;
+    private static final int FLUSH = 3;
+    private static final int TIMEOUT_MILLIS = 10_000;
+
+    private final Socket socket = new Socket();
+    private final String name;
+    private final DataInputStream in;
+    private final DataOutputStream out;
+
+    NbdClient(String host, int port, String export) throws IOException {
+        name = "NBD export %s on %s".formatted(export, host);
+        try {
+            socket.connect(new InetSocketAddress(host, port), TIMEOUT_MILLIS);
+            socket.setSoTimeout(TIMEOUT_MILLIS);
+            socket.setTcpNoDelay(true);
+            in = new DataInputStream(new BufferedInputStream(socket.getInputStream()));
+            out = new DataOutputStream(new BufferedOutputStream(socket.getOutputStream()));
+            negotiate(export);
+        } catch (IOException e) {
+            socket.close();
+            throw new IOException("cannot open the " + name, e);
+        }
+    }
+
+    /** The server's disk failed a request. The connection remains usable. */
+    static final class DiskError extends IOException {
+        private static final long serialVersionUID = 1;
+
+        private DiskError(String message) {
+            super(message);
+        }
+    }
+
+    /** Opens the copy of a disk that a mirror or secondary holds. */
+    static NbdClient toPeer(PairHalf half, int k) throws IOException {
+        var at = half.state().at();
+        return new NbdClient(
+                at.host(),
+                at.disks(),
+                at.isMirror()
+                        ? QemuCommand.export(
+                                half.replica().manifest().spec(), k, half.state().partner().epoch())
+                        : PairCommand.door(k));
+    }
+
+    private void negotiate(String export) throws IOException {
+        if (in.readLong() != GREETING || in.readLong() != OPTION) {
+            throw new IOException("not an NBD server");
+        }
+        in.skipNBytes(Short.BYTES); // the server's flags
+        out.writeInt(FIXED_NEWSTYLE_WITHOUT_PADDING);
+        out.writeLong(OPTION);
+        out.writeInt(EXPORT_NAME);
+        out.writeInt(export.length());
+        out.writeBytes(export);
+        out.flush();
+        in.skipNBytes(Long.BYTES + Short.BYTES); // the export's size and flags
+    }
+
+    byte[] read(long offset, int length) throws IOException {
+        request(READ, offset, length);
+        return reply(length);
+    }
+
+    void write(long offset, byte[] data) throws IOException {
+        request(WRITE, offset, data.length);
+        out.write(data);
+        reply(0);
+    }
+
+    /** QEMU flushes the whole disk, including what other connections wrote. */
+    void flush() throws IOException {
+        request(FLUSH, 0, 0);
+        reply(0);
+    }
+
+    private void request(int command, long offset, int length) throws IOException {
+        out.writeInt(REQUEST);
+        out.writeInt(command);
+        out.writeLong(0); // the cookie
+        out.writeLong(offset);
+        out.writeInt(length);
+    }
+
+    private byte[] reply(int length) throws IOException {
+        out.flush();
+        try {
+            int magic = in.readInt();
+            int error = in.readInt();
+            if (in.readLong() != 0 || magic != REPLY) {
+                throw new IOException("the %s sent an invalid reply".formatted(name));
+            }
+            if (error != 0) {
+                throw new DiskError("the %s failed with error %d".formatted(name, error));
+            }
+            var data = new byte[length];
+            in.readFully(data);
+            return data;
+        } catch (EOFException e) {
+            throw new IOException("the %s closed the connection".formatted(name), e);
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        try (socket) {
+            request(DISCONNECT, 0, 0);
+            out.flush();
+        }
+    }
+}

@@ -1,0 +1,39 @@
+package dev.belay.qemu.replica;
+
+import dev.belay.os.DurableFile;
+import dev.belay.qemu.host.StoredJson;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * Remembers a killed QEMU that still waits for a hung disk. Its last writes may land at any time,
+ * and it holds no lock, so the VM's files here must not be reused until it is gone (safety.md 19).
+ */
+public final class StuckQemu {
+    private StuckQemu() {}
+
+    static void record(ReplicaFiles files, ProcessId qemu) throws IOException {
+        DurableFile.write(note(files), StoredJson.MAPPER.writeValueAsString(qemu));
+    }
+
+    public static void refuseWhileAlive(ReplicaFiles files) throws IOException {
+        var note = note(files);
+        if (Files.notExists(note)) {
+            return;
+        }
+        var qemu = StoredJson.MAPPER.readValue(note.toFile(), ProcessId.class);
+        if (qemu.isAlive()) {
+            throw new HypervisorException(
+                    "An earlier QEMU of %s (PID %d) is still waiting for this server's storage. Fix the storage or reboot the server."
+                            .formatted(files.vm(), qemu.pid()),
+                    true);
+        }
+        Files.delete(note);
+    }
+
+    private static Path note(ReplicaFiles files) {
+        return files.runDir().resolve("stuck-" + files.vm());
+    }
+}

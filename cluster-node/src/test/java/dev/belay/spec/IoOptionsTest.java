@@ -1,0 +1,54 @@
+package dev.belay.spec;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.vm.life.VmLevels;
+import dev.belay.http.Json;
+import dev.belay.model.Level;
+import dev.belay.model.VmSpec;
+import java.io.IOException;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class IoOptionsTest {
+    private static SpecParser.Result read(String disk, String nic) throws IOException {
+        return SpecReader.read(
+                Json.MAPPER.readTree(
+                        "{'name': 'web', 'memoryMiB': 64, 'disks': [{'name': 'root', 'sizeMiB': 8, %s}], 'nics': [{'bridge': 'br0' %s}]}"
+                                .formatted(disk, nic)
+                                .replace('\'', '"')));
+    }
+
+    private static VmSpec spec(String disk, String nic) throws IOException {
+        return ((SpecParser.Parsed) read("'kind': 'mirrored'" + disk, nic)).spec();
+    }
+
+    @Test
+    void theyAreShownOnlyWhenSet() throws IOException {
+        assertThat(SpecFields.of(spec("", "")).toString())
+                .doesNotContain("fastPath", "preallocate", "vhost");
+        assertThat(
+                        SpecFields.of(
+                                        spec(
+                                                ", 'fastPath': true, 'preallocate': true",
+                                                ", 'vhost': true"))
+                                .toString())
+                .contains("\"fastPath\":true", "\"preallocate\":true", "\"vhost\":true");
+    }
+
+    @Test
+    void theyAreRefusedWhereTheyCannotWork() throws IOException {
+        assertThat(
+                        read(
+                                        "'kind': 'ephemeral', 'preallocate': true",
+                                        ", 'vhost': true, 'model': 'e1000'")
+                                .toString())
+                .contains("only for a mirrored disk", "requires model: virtio");
+        Map.of("fastPath", spec(", 'fastPath': true", ""), "vhost", spec("", ", 'vhost': true"))
+                .forEach((option, spec) -> {
+                    assertThat(VmLevels.whyNever(spec.at(Level.COMPONENT))).isEmpty();
+                    assertThat(VmLevels.whyNever(spec.at(Level.SYSTEM)).orElseThrow())
+                            .contains(option);
+                });
+    }
+}
