@@ -93,7 +93,7 @@ class ModuleWallsTest {
                         "dev.belay.doctor..")
                 // The benchmarks' baseline is QEMU without Belay.
                 .and()
-                .doNotHaveFullyQualifiedName("dev.belay.bench.BareColo")
+                .haveNameNotMatching("dev.belay.bench.(BareColo|DiskGraphs)")
                 .should()
                 .dependOnClassesThat()
                 .resideInAPackage("dev.belay.qemu..")

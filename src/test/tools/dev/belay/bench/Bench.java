@@ -12,7 +12,13 @@ import picocli.CommandLine.Spec;
         name = "belay bench",
         mixinStandardHelpOptions = true,
         description = "Benchmark Belay on this machine. All benchmarks except scale require root.",
-        subcommands = {FailoverBench.class, CostBench.class, ScaleBench.class, WorkloadBench.class})
+        subcommands = {
+            FailoverBench.class,
+            CostBench.class,
+            DiskBench.class,
+            ScaleBench.class,
+            WorkloadBench.class
+        })
 public final class Bench implements Runnable {
     @Spec private CommandSpec spec = CommandSpec.create();
 

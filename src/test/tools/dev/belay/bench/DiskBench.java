@@ -1,0 +1,92 @@
+package dev.belay.bench;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.lab.Elapsed;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** {@code belay bench disk}. */
+@Command(
+        name = "disk",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Measure Belay's disk paths beside plain QEMU, and the time back to PROTECTED after a power cut.",
+            "Takes about ten minutes, and twice the largest --gib of free space. Run it on an idle machine."
+        })
+final class DiskBench implements Callable<Integer> {
+    private static final int MOST_GIB = 50;
+
+    @Option(
+            names = "--runs",
+            paramLabel = "N",
+            defaultValue = "3",
+            description = "Interleaved rounds per I/O measurement (default: ${DEFAULT-VALUE}).")
+    private int runs;
+
+    @Option(
+            names = "--dir",
+            paramLabel = "DIRECTORY",
+            defaultValue = "/var/tmp",
+            description = "Where to measure I/O. Needs 2 GiB (default: ${DEFAULT-VALUE}).")
+    private Path directory = Path.of("");
+
+    @Option(
+            names = "--gib",
+            paramLabel = "N",
+            split = ",",
+            defaultValue = "2,20",
+            description = "Amounts of data for the power cuts (default: ${DEFAULT-VALUE}).")
+    private List<Integer> gib = List.of();
+
+    @Option(names = "--only", paramLabel = "io|resync", description = "Run only this part.")
+    private String only = "";
+
+    @Option(names = "--json", description = "Print the results as JSON.")
+    private boolean json;
+
+    @Spec private CommandSpec spec = CommandSpec.create();
+
+    @Override
+    public Integer call() throws IOException {
+        require(runs >= 1, "--runs must be at least 1");
+        require(
+                gib.stream().allMatch(size -> size >= 1 && size <= MOST_GIB),
+                "--gib must be from 1 to " + MOST_GIB);
+        require(only.matches("|io|resync"), "--only must be io or resync");
+        require(Files.isDirectory(directory), "--dir must be an existing directory");
+        // The log goes to standard output, where it would break the JSON.
+        System.setProperty("belay.log.level", "OFF");
+        var progress = new Elapsed(System.err);
+        var out = spec.commandLine().getOut();
+        var results = new LinkedHashMap<String, Object>();
+        if (!only.equals("resync")) {
+            var speed = DiskSpeed.measure(directory, runs, progress);
+            results.put("io", speed);
+            out.print(json ? "" : speed.table() + "\n\n");
+            out.flush();
+        }
+        if (!only.equals("io")) {
+            var times = ResyncTime.measure(gib, progress);
+            results.put("resync", times);
+            out.print(json ? "" : ResyncTime.table(times));
+        }
+        out.println(json ? new ObjectMapper().writeValueAsString(results) : "");
+        out.flush();
+        return 0;
+    }
+
+    private void require(boolean holds, String otherwise) {
+        if (!holds) {
+            throw new ParameterException(spec.commandLine(), otherwise);
+        }
+    }
+}

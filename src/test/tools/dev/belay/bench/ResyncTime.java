@@ -1,0 +1,169 @@
+package dev.belay.bench;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.sun.nio.file.ExtendedOpenOption;
+import dev.belay.lab.LabException;
+import dev.belay.lab.LabOptions;
+import dev.belay.lab.TestVm;
+import dev.belay.os.Tool;
+import dev.belay.os.Waiting;
+import java.io.IOException;
+import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+
+/**
+ * The time back to PROTECTED after a power cut in a lab, with a guest that has just written.
+ *
+ * @param seconds from power-on, including the node's start
+ * @param syncSeconds the part in which the disks were syncing
+ */
+record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
+    private static final String PATH = "/api/v1/vms/" + Stage.VM;
+    private static final Duration LONGEST = Duration.ofMinutes(30);
+
+    static List<ResyncTime> measure(List<Integer> sizes, LabOptions.Progress progress)
+            throws IOException {
+        var times = new ArrayList<ResyncTime>();
+        for (int gib : sizes) {
+            progress.say("starting a lab and a VM with %d GiB of data".formatted(gib));
+            try (var stage =
+                    PairStage.set(
+                            lab -> lab.vm(Stage.VM, address -> spec(address, gib)).address())) {
+                awaitProtected(stage);
+                stage.lab().awaitGuest(stage.address(), PairStage.PATIENCE);
+                fill(stage, gib);
+                for (var role : List.of("secondary", "primary")) {
+                    progress.say("cutting power to the " + role);
+                    times.add(cut(stage, role, gib));
+                }
+            }
+        }
+        return times;
+    }
+
+    private static ObjectNode spec(String address, int gib) {
+        var spec =
+                new ObjectMapper()
+                        .createObjectNode()
+                        .put("name", Stage.VM)
+                        .put("memoryMiB", 128)
+                        .put("kernel", System.getenv("BELAY_GUEST_KERNEL"))
+                        .put("initrd", System.getenv("BELAY_GUEST_INITRD"))
+                        .put(
+                                "commandLine",
+                                "%s belay.shell=10 belay.ip=%s/24"
+                                        .formatted(TestVm.KERNEL_OPTIONS, address));
+        var disks = spec.putArray("disks");
+        disks.addObject().put("name", "root").put("kind", "mirrored").put("sizeMiB", 64);
+        disks.addObject().put("name", "data").put("kind", "mirrored").put("sizeMiB", gib * 1024);
+        spec.putArray("nics").addObject().put("bridge", "br0").put("address", address);
+        return spec;
+    }
+
+    /** Writes both copies directly, because an emulated guest would take far longer. */
+    private static void fill(PairStage stage, int gib) throws IOException {
+        var bytes = new byte[4 << 20];
+        new Random(1).nextBytes(bytes);
+        var block =
+                ByteBuffer.allocateDirect(bytes.length + 4096).alignedSlice(4096).put(bytes).flip();
+        var servers = stage.lab().servers();
+        Waiting.both(
+                () -> fill(stage.lab().disks(servers.getFirst()), gib, block),
+                () -> fill(stage.lab().disks(servers.getLast()), gib, block));
+        Tool.run(LONGEST, List.of("sync"));
+        awaitProtected(stage);
+    }
+
+    private static void fill(Path disks, int gib, ByteBuffer block) throws IOException {
+        try (var file =
+                FileChannel.open(
+                        disks.resolve("legs/" + Stage.VM + "/data.raw"),
+                        StandardOpenOption.WRITE,
+                        StandardOpenOption.DSYNC,
+                        ExtendedOpenOption.DIRECT)) {
+            while (file.position() < (long) gib << 30) {
+                file.write(block.duplicate());
+            }
+        }
+    }
+
+    private static ResyncTime cut(PairStage stage, String role, int gib) throws IOException {
+        try (var shell = new Socket(stage.address(), 10)) {
+            shell.setSoTimeout((int) PairStage.PATIENCE.toMillis());
+            shell.getOutputStream()
+                    .write(
+                            "dd if=/dev/urandom of=/dev/vdb bs=1M count=16 oflag=direct 2>/dev/null; echo $?\n"
+                                    .getBytes(StandardCharsets.US_ASCII));
+            if (shell.getInputStream().read() != '0') {
+                throw new LabException("the guest could not write to its disk");
+            }
+        }
+        var server = stage.vm().path(role).asText();
+        stage.lab().kill(server);
+        PairStage.await(
+                "the VM to run alone",
+                () -> {
+                    var vm = stage.vm();
+                    return vm.path("state").asText().equals("Running")
+                            && vm.path("secondary").isNull()
+                            && !vm.path("primary").asText().equals(server);
+                });
+        stage.lab().awaitGuest(stage.address(), PairStage.PATIENCE);
+        long poweredOn = System.nanoTime();
+        stage.lab().start(server);
+        PairStage.await(
+                "the resync to begin",
+                () -> current(stage).filter(vm -> vm.path("secondary").isTextual()).isPresent());
+        long begun = System.nanoTime();
+        awaitProtected(stage);
+        long now = System.nanoTime();
+        return new ResyncTime(role, gib, (now - poweredOn) / 1e9, (now - begun) / 1e9);
+    }
+
+    /** A node that has just started may still report the state from before the cut. */
+    private static Optional<JsonNode> current(PairStage stage) {
+        return stage.lab().get(PATH).filter(vm -> vm.path("current").asBoolean());
+    }
+
+    private static void awaitProtected(PairStage stage) {
+        if (!Waiting.until(
+                LONGEST,
+                100,
+                () ->
+                        current(stage)
+                                .filter(vm -> vm.path("protection").asText().equals("PROTECTED"))
+                                .isPresent())) {
+            throw new LabException(
+                    "the VM was not protected within %d minutes".formatted(LONGEST.toMinutes()));
+        }
+    }
+
+    static String table(List<ResyncTime> times) {
+        return Columns.text(
+                1,
+                List.of(
+                        "POWER CUT ON",
+                        "DATA, GIB",
+                        "POWER-ON TO PROTECTED, S",
+                        "OF WHICH RESYNC, S"),
+                times.stream()
+                        .map(time ->
+                                List.of(
+                                        time.server,
+                                        Integer.toString(time.gib),
+                                        Columns.number(time.seconds),
+                                        Columns.number(time.syncSeconds)))
+                        .toList());
+    }
+}
