@@ -3,6 +3,7 @@ package dev.belay.qemu;
 import static dev.belay.qemu.QemuLab.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import dev.belay.decision.Past;
 import dev.belay.decision.VmInput.Timing;
@@ -125,6 +126,23 @@ class RealMigrationTest {
             var there = lab.records();
             // It goes on writing.
             assertThat(there).isBetween(before, disk.total() + 1);
+        }
+    }
+
+    @Test
+    void theTargetWaitsForTheLockOfASourceOnTheFastPath() throws Exception {
+        runs(disk(DiskKind.SHARED).withFastPath(true));
+        lab.pair(lab.a, 1, lab.b, 2);
+        var resumed = lab.b.hypervisor().pairs().goSolo(lab.right(2), lab.right(1));
+        await().atMost(Duration.ofMinutes(1))
+                .until(() -> lab.disks(lab.b, 2).nodes().containsKey("leg0"));
+        assertThat(resumed).isNotDone();
+
+        get(end(lab.a, 1));
+
+        get(resumed);
+        try (var disk = new Chatter(lab.guestAddress(), 8)) {
+            disk.awaitMore(5);
         }
     }
 

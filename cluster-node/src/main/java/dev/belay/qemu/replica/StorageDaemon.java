@@ -20,6 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiConsumer;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
@@ -98,12 +99,20 @@ public final class StorageDaemon {
         for (var k : disks) {
             var disk = spec.disks().get(k);
             var path = files.file(spec.name(), disk, right.epoch());
+            BiConsumer<String, ObjectNode> whenFree =
+                    (command, arguments) -> {
+                        while (!isAdded(
+                                send(command, arguments),
+                                disk,
+                                path,
+                                System.nanoTime() - begun > limit.toNanos())) {
+                            pause(Duration.ofNanos(System.nanoTime() - begun));
+                            check.run();
+                        }
+                    };
             for (var node : DiskNodes.served(disk, k, path)) {
-                while (!opened.contains(node.path("node-name").asText())
-                        && !isAdded(
-                                node, disk, path, System.nanoTime() - begun > limit.toNanos())) {
-                    pause(Duration.ofNanos(System.nanoTime() - begun));
-                    check.run();
+                if (!opened.contains(node.path("node-name").asText())) {
+                    whenFree.accept("blockdev-add", node);
                 }
             }
             var export = QemuCommand.export(spec, k, right.epoch());
@@ -115,7 +124,8 @@ public final class StorageDaemon {
                         .contains(IOTHREAD)) {
                     arguments.put("iothread", IOTHREAD);
                 }
-                Waiting.reply(send("block-export-add", arguments));
+                // A migration source on the fast path lets others open the file, but not write.
+                whenFree.accept("block-export-add", arguments);
             }
         }
     }
@@ -136,8 +146,9 @@ public final class StorageDaemon {
     }
 
     /** False: somebody else uses it still. */
-    private boolean isAdded(ObjectNode node, DiskSpec disk, Path path, boolean isLast) {
-        var answer = send("blockdev-add", node);
+    private boolean isAdded(
+            CompletionStage<JsonNode> answer, DiskSpec disk, Path path, boolean isLast) {
+
         try {
             Waiting.reply(answer);
             return true;
