@@ -185,7 +185,22 @@ final class LabCluster implements TestedCluster {
 
     @Override
     public Mending vacate(String server) {
-        return fail(FaultKind.POWER, "", server);
+        var mending = fail(FaultKind.POWER, "", server);
+        // Until then a VM may be told to start there, and must wait for its return (safety.md 20).
+        if (!Patience.insist(PATIENCE, () -> isFenced(server))) {
+            throw new LabException(server + " was not fenced after its power cut");
+        }
+        return mending;
+    }
+
+    private boolean isFenced(String server) {
+        try {
+            return lab.get("/api/v1/servers/" + server)
+                    .filter(view -> view.path("state").asText().equals("fenced"))
+                    .isPresent();
+        } catch (LabException _) {
+            return false;
+        }
     }
 
     /** What was done to a server that left since needs no mending. */
