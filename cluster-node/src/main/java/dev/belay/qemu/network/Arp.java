@@ -9,10 +9,10 @@ import java.time.Duration;
 import java.util.HexFormat;
 
 /**
- * Asks for an address from one network device alone, also when that is in a bridge, and whatever
- * way packets take otherwise. As who asks names no address of its own, nobody remembers it.
+ * An ARP request that is sent through one network device, even if that is a bridge port. It has no
+ * sender address, so it changes no ARP cache.
  */
-public final class Arp {
+public final class Arp implements ArpProbe {
     private static final int AF_PACKET = 17;
     private static final short ALL = 3;
     private static final int PROTOCOL = 0x806;
@@ -23,41 +23,61 @@ public final class Arp {
     private static final int OPERATION_AT = 20;
     private static final int SENDER_AT = 28;
 
-    /** Load the type; 0 unless it is ARP; else all of the frame. As code, jumps and a value. */
-    private static final long[] ONLY_ARP = {
-        instruction(0x28, 0, 0, TYPE_AT),
-        instruction(0x15, 0, 1, PROTOCOL),
-        instruction(0x06, 0, 0, 0xffff),
-        instruction(0x06, 0, 0, 0)
-    };
+    private static final int LOAD_INT = 0x20;
+    private static final int LOAD_SHORT = 0x28;
+    private static final int JUMP_IF_EQUAL = 0x15;
+    private static final int RETURN = 0x06;
 
-    private Arp() {}
+    /** Zero would mean no timeout. */
+    private static final Duration SHORTEST_TIMEOUT = Duration.ofNanos(1000);
 
-    /** Whether the address answers within that time. In the calling thread's namespace. */
-    public static boolean answers(Link device, Inet4Address address, Duration patience)
-            throws IOException {
-        try (var socket = KernelSocket.open(AF_PACKET, 0)) {
-            socket.filter(ONLY_ARP);
+    private final KernelSocket socket;
+
+    private Arp(KernelSocket socket) {
+        this.socket = socket;
+    }
+
+    /** Sends the request in the calling thread's namespace, and does not wait for a reply. */
+    public static ArpProbe send(Link device, Inet4Address address) throws IOException {
+        var socket = KernelSocket.open(AF_PACKET, 0);
+        try {
+            socket.filter(onlyRepliesFrom(address));
+            socket.waitFor(SHORTEST_TIMEOUT);
             socket.bind(end(device, ALL));
             socket.send(question(device, address), 0, end(device, (short) PROTOCOL));
-            var end = System.nanoTime() + patience.toNanos();
-            for (long left = patience.toNanos(); left > 0; left = end - System.nanoTime()) {
-                socket.waitFor(Duration.ofNanos(Math.max(left, 1000)));
-                if (isFrom(address, socket.receive(FRAME))) {
-                    return true;
-                }
-            }
-            return false;
+            return new Arp(socket);
+        } catch (IOException | RuntimeException e) {
+            socket.close();
+            throw e;
+        }
+    }
+
+    @Override
+    public boolean wasAnswered() throws IOException {
+        try {
+            return socket.receive(FRAME).hasRemaining();
         } catch (KernelSocket.NothingHeard _) {
             return false;
         }
     }
 
-    private static boolean isFrom(Inet4Address address, ByteBuffer frame) {
-        var packet = frame.order(ByteOrder.BIG_ENDIAN);
-        return packet.limit() >= SENDER_AT + Integer.BYTES
-                && packet.getShort(OPERATION_AT) == ANSWER
-                && packet.getInt(SENDER_AT) == ByteBuffer.wrap(address.getAddress()).getInt();
+    @Override
+    public void close() {
+        socket.close();
+    }
+
+    /** A BPF program, so that other traffic cannot fill the socket's buffer before the reply. */
+    private static long[] onlyRepliesFrom(Inet4Address address) {
+        return new long[] {
+            instruction(LOAD_SHORT, 0, 0, TYPE_AT),
+            instruction(JUMP_IF_EQUAL, 0, 5, PROTOCOL),
+            instruction(LOAD_SHORT, 0, 0, OPERATION_AT),
+            instruction(JUMP_IF_EQUAL, 0, 3, ANSWER),
+            instruction(LOAD_INT, 0, 0, SENDER_AT),
+            instruction(JUMP_IF_EQUAL, 0, 1, ByteBuffer.wrap(address.getAddress()).getInt()),
+            instruction(RETURN, 0, 0, FRAME),
+            instruction(RETURN, 0, 0, 0)
+        };
     }
 
     private static ByteBuffer question(Link device, Inet4Address address) {

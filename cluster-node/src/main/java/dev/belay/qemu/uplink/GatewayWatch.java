@@ -2,6 +2,7 @@ package dev.belay.qemu.uplink;
 
 import dev.belay.os.Waiting;
 import dev.belay.qemu.network.Arp;
+import dev.belay.qemu.network.ArpProbe;
 import dev.belay.qemu.network.Link;
 import java.io.IOException;
 import java.net.Inet4Address;
@@ -19,20 +20,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Notices an uplink that has a carrier and leads nowhere: a switch that hangs, or has lost its own
- * way. The gateway is asked again and again, from the uplink itself.
+ * Detects an uplink that has a carrier but no connectivity, for example because its switch hangs.
+ * It sends ARP requests for the gateway through the uplink itself.
  */
 final class GatewayWatch implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(GatewayWatch.class);
-    private static final Duration LOOK = Duration.ofMillis(500);
+    private static final Duration INTERVAL = Duration.ofMillis(500);
 
-    /** Looks, not time: a server that stood still has not asked. */
+    /** Counts probes, not time, because a paused server sends none. */
     private static final int SILENT = 4;
 
     /** Of the kernel's table of routes, in hexadecimal and this machine's byte order. */
     private static final Path ROUTES = Path.of("/proc/thread-self/net/route");
 
     private static final String ANYWHERE = "00000000";
+
+    interface Prober {
+        ArpProbe send(Link uplink, Inet4Address gateway) throws IOException;
+    }
 
     private final Map<String, String> gateways;
     private final Supplier<BridgeView> view;
@@ -48,14 +53,13 @@ final class GatewayWatch implements AutoCloseable {
      * @param gateways by bridge, as configured; others are found by the default route
      * @param news run when a gateway has fallen silent, or answers again
      */
-    GatewayWatch(
-            Map<String, String> gateways,
-            Supplier<BridgeView> view,
-            Runnable news,
-            ThreadFactory threads) {
+    GatewayWatch(Map<String, String> gateways, Supplier<BridgeView> view, Runnable news) {
         this.gateways = gateways;
         this.view = view;
         this.news = news;
+    }
+
+    void start(ThreadFactory threads) {
         threads.newThread(this::watch).start();
     }
 
@@ -68,34 +72,59 @@ final class GatewayWatch implements AutoCloseable {
     }
 
     private void watch() {
-        while (!closed && Waiting.millis(LOOK.toMillis())) {
-            var now = view.get();
+        while (!closed && !Thread.currentThread().isInterrupted()) {
+            probeAll(Arp::send, () -> Waiting.millis(INTERVAL.toMillis()));
+        }
+    }
+
+    /**
+     * All probes share one interval, so that neither timeouts nor further bridges delay detection.
+     * TCP's backoff can double any delay for a client.
+     */
+    void probeAll(Prober prober, Runnable interval) {
+        var now = view.get();
+        var probes = new HashMap<String, ArpProbe>();
+        try {
             for (var bridge : now.bridges()) {
-                try {
-                    look(now, bridge);
-                } catch (IOException e) {
-                    // No answer to a question that was not asked.
-                    log.debug("Could not probe the gateway of {}", bridge, e);
-                }
+                send(prober, now, bridge).ifPresent(probe -> probes.put(bridge, probe));
             }
+            interval.run();
+            probes.forEach(this::count);
             var heard = new HashMap<String, Boolean>();
-            unanswered.forEach((bridge, looks) -> heard.put(bridge, looks < SILENT));
+            unanswered.forEach((bridge, missed) -> heard.put(bridge, missed < SILENT));
             if (!heard.equals(answers)) {
                 answers = Map.copyOf(heard);
                 news.run();
             }
+        } finally {
+            probes.values().forEach(ArpProbe::close);
         }
     }
 
-    private void look(BridgeView now, String bridge) throws IOException {
-        var gateway = gateway(bridge);
-        var uplink = now.link(bridge).flatMap(now::port).filter(Link::carrier);
-        if (gateway.isEmpty() || uplink.isEmpty()) {
+    private Optional<ArpProbe> send(Prober prober, BridgeView now, String bridge) {
+        try {
+            var gateway = gateway(bridge);
+            var uplink = now.link(bridge).flatMap(now::port).filter(Link::carrier);
+            if (gateway.isPresent() && uplink.isPresent()) {
+                return Optional.of(prober.send(uplink.get(), gateway.get()));
+            }
             unanswered.remove(bridge);
-        } else if (Arp.answers(uplink.get(), gateway.get(), LOOK)) {
-            unanswered.put(bridge, 0);
-        } else {
-            unanswered.computeIfPresent(bridge, (_, looks) -> Math.min(looks + 1, SILENT));
+        } catch (IOException e) {
+            // A probe that was not sent does not count as unanswered.
+            log.debug("Could not probe the gateway of {}", bridge, e);
+        }
+        return Optional.empty();
+    }
+
+    private void count(String bridge, ArpProbe probe) {
+        try {
+            if (probe.wasAnswered()) {
+                unanswered.put(bridge, 0);
+            } else {
+                unanswered.computeIfPresent(bridge, (_, missed) -> Math.min(missed + 1, SILENT));
+            }
+        } catch (IOException e) {
+            log.debug("Could not read the reply from the gateway of {}", bridge, e);
         }
     }
 

@@ -91,9 +91,9 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
         this.settings = settings;
         this.announce = announce;
         this.turns = Executors.newSingleThreadExecutor(threads);
-        this.gateways =
-                new GatewayWatch(settings.gateways(), () -> view, this::gatewaysChanged, threads);
+        this.gateways = new GatewayWatch(settings.gateways(), () -> view, this::gatewaysChanged);
         this.view = view(List.of());
+        gateways.start(threads);
         this.watch =
                 new LinkWatch(
                         threads,
