@@ -57,9 +57,10 @@ class AdoptionTest {
 
     @Test
     void aReplicaThatCannotBeBuriedCountsAsRunningAndHoldsUpNoOther() throws Exception {
-        var stuck = dir.resolve("overlay");
-        Files.createDirectories(stuck.resolve("in-the-way"));
-        leaveUnfinished("bad", List.of(stuck));
+        var manifest =
+                ReplicaFiles.of(settings().runDir(), new VmName("bad"), new Epoch(1)).manifest();
+        leaveUnfinished("bad", List.of());
+        var stuck = Files.createDirectory(Path.of(manifest + ".tmp"));
         leaveUnfinished("good", List.of());
         var events = new LinkedBlockingQueue<ReplicaEvent>();
         try (var hypervisor = new QemuHypervisor(settings())) {
@@ -78,10 +79,22 @@ class AdoptionTest {
                     .containsExactly(right("bad"));
 
             // Its end is told once what is in the way is gone.
-            Files.delete(stuck.resolve("in-the-way"));
+            Files.delete(stuck);
             var event = events.poll(30, TimeUnit.SECONDS);
             assertThat(event).hasFieldOrPropertyWithValue("cause", Cause.DIED);
             assertThat(event.right()).isEqualTo(right("bad"));
+            assertThat(hypervisor.replicas().running()).isEmpty();
+        }
+    }
+
+    @Test
+    void anOverlayThatCannotBeDeletedDoesNotKeepAVmRunning() throws Exception {
+        var overlay = dir.resolve("overlay");
+        Files.createDirectories(overlay.resolve("in-the-way"));
+        leaveUnfinished("web", List.of(overlay));
+        try (var hypervisor = new QemuHypervisor(settings())) {
+            var found = Waiting.reply(hypervisor.replicas().adopt());
+            assertThat(status(found, "web").running()).isFalse();
             assertThat(hypervisor.replicas().running()).isEmpty();
         }
     }

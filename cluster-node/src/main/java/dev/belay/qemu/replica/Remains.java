@@ -15,12 +15,15 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Takes away what a replica consists of. Every step may be repeated, since any process that did it
  * may have died in the middle. Blocks.
  */
 public final class Remains {
+    private static final Logger log = LoggerFactory.getLogger(Remains.class);
     private static final long KILL_LIMIT_MILLIS = 10_000;
     private static final long POLL_MILLIS = 2;
 
@@ -82,7 +85,7 @@ public final class Remains {
     }
 
     /** Taps and overlays; the processes must be gone. */
-    void remove(Manifest manifest) throws IOException {
+    void remove(Manifest manifest) {
         removeTaps(manifest.taps());
         removeOverlays(manifest);
     }
@@ -98,19 +101,24 @@ public final class Remains {
     }
 
     /** All but the taps, which are closed: a next epoch that starts soon takes them over. */
-    void removeButTaps(Manifest manifest) throws IOException {
+    void removeButTaps(Manifest manifest) {
         gate.close(manifest.taps());
         removeOverlays(manifest);
     }
 
-    private void removeOverlays(Manifest manifest) throws IOException {
+    /** A failed disk must not delay a failover. No other epoch uses these files. */
+    private void removeOverlays(Manifest manifest) {
         if (manifest.hasLeftDisks()) {
             return;
         }
-        for (var overlay : manifest.overlays()) {
-            Files.deleteIfExists(overlay);
+        try {
+            for (var overlay : manifest.overlays()) {
+                Files.deleteIfExists(overlay);
+            }
+            legs.discard(manifest.spec(), manifest.right().epoch());
+        } catch (IOException e) {
+            log.warn("Could not delete the overlays of {}: {}", manifest.right(), e.toString());
         }
-        legs.discard(manifest.spec(), manifest.right().epoch());
     }
 
     /** Like clear, but leaves, closed, the taps that the next epoch takes over. */
