@@ -15,7 +15,7 @@ import java.util.Optional;
  * @param readOnly the guest cannot write it, so that several VMs may have it; SHARED and LOCAL only
  * @param bus how the guest sees it
  * @param fastPath QEMU opens the local file itself, bypassing the storage daemon
- * @param preallocate each copy reserves its full size; MIRRORED only
+ * @param preallocate TRIM frees no space, and each copy of a MIRRORED disk reserves its full size
  */
 public record DiskSpec(
         String name,

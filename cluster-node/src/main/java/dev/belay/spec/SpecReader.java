@@ -295,10 +295,8 @@ public final class SpecReader {
             disk.fault("fastPath", "not allowed for the Secure Boot disk");
         }
         boolean preallocate = disk.flag("preallocate", false);
-        if (preallocate && kind != DiskKind.MIRRORED) {
-            disk.fault(
-                    "preallocate",
-                    "allowed only for a mirrored disk; to preallocate your own raw file, use fallocate");
+        if (preallocate && kind == DiskKind.EPHEMERAL) {
+            disk.fault("preallocate", "not allowed for an ephemeral disk, which is always thin");
         }
         disk.refuseOthers();
         return new DiskSpec(name, kind, where, format, size, readOnly, bus, fastPath, preallocate);

@@ -1259,7 +1259,7 @@ components:
         readOnly: {type: boolean, default: false, description: For shared and local disks. Several VMs can use the same read-only disk}
         bus: {type: string, description: 'virtio (default), or sata for guests without virtio drivers. flash is reserved for the disk that Belay adds for Secure Boot'}
         fastPath: {type: boolean, default: false, description: QEMU opens the local file directly. Not available at level system}
-        preallocate: {type: boolean, default: false, description: Reserve the full size of a mirrored disk on both servers}
+        preallocate: {type: boolean, default: false, description: 'Reserve the full size of a mirrored disk on both servers. On a shared or local disk, ignore TRIM'}
     Delivery:
       type: object
       required: [way, fault, said]

@@ -88,6 +88,18 @@ class RealDataPathTest {
                 .hasMessageContaining("in use by another server");
     }
 
+    @Test
+    void aPreallocatedSharedDiskKeepsItsSpace() throws Exception {
+        var file = Files.write(lab.a.dir.resolve("shared"), new byte[8 << 20]);
+        lab.withDataDisk(
+                new DiskSpec("data", DiskKind.SHARED, Optional.of(file.toString()), "raw", 0)
+                        .withPreallocate(true),
+                PairPurpose.MIGRATION);
+        lab.start(lab.a, 1);
+        lab.inGuest("blkdiscard /dev/vdb");
+        assertThat(usedMib(file)).isEqualTo(8);
+    }
+
     @ParameterizedTest
     @CsvSource({
         "MIRROR,false,false,8,0",

@@ -43,7 +43,7 @@ class IoOptionsTest {
                                         "'kind': 'ephemeral', 'preallocate': true",
                                         ", 'vhost': true, 'model': 'e1000'")
                                 .toString())
-                .contains("only for a mirrored disk", "requires model: virtio");
+                .contains("not allowed for an ephemeral disk", "requires model: virtio");
         Map.of("fastPath", spec(", 'fastPath': true", ""), "vhost", spec("", ", 'vhost': true"))
                 .forEach((option, spec) -> {
                     assertThat(VmLevels.whyNever(spec.at(Level.COMPONENT))).isEmpty();
