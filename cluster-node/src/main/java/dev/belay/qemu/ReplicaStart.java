@@ -15,6 +15,7 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.network.Gate;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.pair.ColoSecondary;
+import dev.belay.qemu.pair.FlushCounter;
 import dev.belay.qemu.pair.MigrationTarget;
 import dev.belay.qemu.pair.OfferedSums;
 import dev.belay.qemu.pair.PairCommand;
@@ -102,7 +103,7 @@ final class ReplicaStart {
         this.replica = replica;
         this.lease = lease;
         this.checkAborted = checkAborted;
-        this.disks = new DiskFiles(settings, clusterVersion);
+        this.disks = new DiskFiles(settings);
         this.access = new ReplicaAccess(settings, replica);
         this.confinement = confinement;
         this.clusterVersion = clusterVersion;
@@ -220,7 +221,7 @@ final class ReplicaStart {
         checkAborted.run();
         var its = new PairQmp(replica.right(), () -> qmp);
         var at = new ColoSecondary(settings, replica).listen(its);
-        OfferedSums.offer(settings, replica, its);
+        offerResync(its);
         waits(primary, at);
     }
 
@@ -240,7 +241,7 @@ final class ReplicaStart {
                                 replica.files(),
                                 disks.sizes(spec)));
         checkAborted.run();
-        offerSums();
+        offerResync(storageQmp());
         waits(
                 primary,
                 new MigrationTarget(settings, replica, new PairQmp(replica.right(), () -> qmp))
@@ -291,7 +292,7 @@ final class ReplicaStart {
                 (all, epoch) -> base = disks.prepareMirror(all, epoch, past),
                 spec.mirroredDisks());
         checkAborted.run();
-        offerSums();
+        offerResync(storageQmp());
         replica.leashes().extend(lease.getAsLong());
         var at =
                 PairAddress.ofMirror(settings.nbdAddress(), replica.manifest().nbdPort())
@@ -306,9 +307,14 @@ final class ReplicaStart {
         log.info("{} is waiting for a disk sync from {} at {}", right, primary, at);
     }
 
-    private void offerSums() {
-        OfferedSums.offer(
-                settings, replica, new PairQmp(replica.right(), () -> replica.storageQmp()));
+    private PairQmp storageQmp() {
+        return new PairQmp(replica.right(), replica::storageQmp);
+    }
+
+    /** Exports what the primary needs to copy only the differences. */
+    private void offerResync(PairQmp server) throws IOException {
+        FlushCounter.export(settings, replica, server, clusterVersion);
+        OfferedSums.offer(settings, replica, server);
     }
 
     /**

@@ -13,7 +13,11 @@ import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Remains;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
@@ -23,6 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -114,14 +119,7 @@ class RealPowerCutTest {
             resyncPeer();
             assertThat(areIdentical()).as("after cut %d", cut).isTrue();
         }
-        lab.awaitWrites(primary, own, 100);
-        await("the bitmaps of an idle disk to empty")
-                .atMost(Duration.ofMinutes(1))
-                .untilAsserted(() -> {
-                    lab.inGuest("killall -STOP dd");
-                    assertThat(lab.qmp(primary, own).dirtyBytes(quorum()).values())
-                            .containsExactly(0L, 0L);
-                });
+        awaitEmptyBitmaps();
     }
 
     @ParameterizedTest
@@ -143,6 +141,36 @@ class RealPowerCutTest {
                     .isEqualTo(-1);
             lab.startWriters(DATA_MIB * 256 / 8);
         }
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"MIRROR", "LOCKSTEP"})
+    void aPeerThatWasRolledBackIsCompared(PairPurpose purpose) throws Exception {
+        begin(purpose, false);
+        var snapshot = new HashMap<Path, byte[]>();
+        for (var name : List.of("flushes", "data.raw")) {
+            var file = PairLab.file(peer(), name);
+            snapshot.put(file, Files.readAllBytes(file));
+        }
+        var counter = PairLab.file(peer(), "flushes");
+        for (int flush = 0; flush < 6; flush++) {
+            var before = Files.readAllBytes(counter);
+            await().atMost(Duration.ofMinutes(1))
+                    .until(() -> !Arrays.equals(before, Files.readAllBytes(counter)));
+        }
+        cutPower(peer(), other);
+        // In place, because a snapshot also keeps the inodes.
+        for (var file : snapshot.entrySet()) {
+            Files.write(
+                    file.getKey(),
+                    file.getValue(),
+                    StandardOpenOption.WRITE,
+                    StandardOpenOption.SYNC);
+        }
+
+        get(primary.hypervisor().pairs().goSolo(lab.right(own), lab.right(other)));
+        assertThat(lab.pair(primary, own, peer(), ++other)).startsWith("compared the disks");
+        assertThat(areIdentical()).isTrue();
     }
 
     /** The control. A cut just after a flush loses nothing, so one of several must. */
@@ -176,6 +204,30 @@ class RealPowerCutTest {
         cutPower(peer(), other);
         resyncPeer();
         assertThat(areIdentical()).isTrue();
+    }
+
+    @Test
+    void aPeerWithoutAFlushCounterDoesNotStopTheBitmaps() throws Exception {
+        lab.withDataDisk(PairLab.disk("data").withSizeMiB(DATA_MIB), PairPurpose.MIRROR);
+        lab.start(primary, own);
+        lab.pair(primary, own, peer(), other);
+        lab.disks(peer(), other)
+                .run(
+                        "block-export-del",
+                        QmpClient.arguments().put("id", "flushes").put("mode", "hard"));
+        lab.startWriters(DATA_MIB * 256 / 8);
+        awaitEmptyBitmaps();
+    }
+
+    private void awaitEmptyBitmaps() {
+        lab.awaitWrites(primary, own, 100);
+        await("the bitmaps of an idle disk to empty")
+                .atMost(Duration.ofMinutes(1))
+                .untilAsserted(() -> {
+                    lab.inGuest("killall -STOP dd");
+                    assertThat(lab.qmp(primary, own).dirtyBytes(quorum()).values())
+                            .containsExactly(0L, 0L);
+                });
     }
 
     private String quorum() {

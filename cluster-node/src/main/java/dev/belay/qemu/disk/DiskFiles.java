@@ -1,7 +1,6 @@
 package dev.belay.qemu.disk;
 
 import com.sun.nio.file.ExtendedOpenOption;
-import dev.belay.cluster.ClusterVersion;
 import dev.belay.decision.Past;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
@@ -31,12 +30,8 @@ public final class DiskFiles {
     private final LegFiles legs;
 
     public DiskFiles(QemuSettings settings) {
-        this(settings, ClusterVersion.FIRST);
-    }
-
-    public DiskFiles(QemuSettings settings, int clusterVersion) {
         this.settings = settings;
-        this.legs = new LegFiles(settings, clusterVersion);
+        this.legs = new LegFiles(settings);
     }
 
     public static Path overlays(Path disksDir) {

@@ -1,6 +1,5 @@
 package dev.belay.qemu.disk;
 
-import dev.belay.cluster.ClusterVersion;
 import dev.belay.decision.Past;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
@@ -45,17 +44,7 @@ public final class LegFiles {
     /** For changes that come from several threads at once; a disk that hangs holds up no others. */
     private final Map<VmName, Object> locks = new ConcurrentHashMap<>();
 
-    /** From this cluster version on, every primary tracks its peer's unflushed writes. */
-    private static final int TRACKED_SINCE = 3;
-
-    private final int clusterVersion;
-
     public LegFiles(QemuSettings settings) {
-        this(settings, ClusterVersion.FIRST);
-    }
-
-    LegFiles(QemuSettings settings, int clusterVersion) {
-        this.clusterVersion = clusterVersion;
         this.paths = new LegPaths(settings);
         this.marks = new LegMarks(paths);
         this.images = new QemuImg(settings);
@@ -303,7 +292,7 @@ public final class LegFiles {
         }
         var base =
                 areAsLarge(vm, disks, sizes)
-                        ? marks.base(vm, clusterVersion >= TRACKED_SINCE)
+                        ? marks.base(vm, Files.exists(paths.flushCounter(vm)))
                         : Optional.<Epoch>empty();
         takeInOthers(vm, disks);
         marks.put(

@@ -21,6 +21,7 @@ public final class LegPaths {
     private static final String FILLED = "filled.json";
     static final String BASE = "base.json";
     private static final String UNUSED = "unused.json";
+    private static final String FLUSHES = "flushes";
     static final String SET_BACK = "was-set-back";
 
     private static final String LEG = ".raw";
@@ -53,6 +54,11 @@ public final class LegPaths {
 
     static Path leg(Path folder, String disk) {
         return folder.resolve(disk + LEG);
+    }
+
+    /** Where a primary counts its flushes of these disks. */
+    public Path flushCounter(VmName vm) {
+        return folder(vm).resolve(FLUSHES);
     }
 
     /** What a secondary's guest wrote since the last checkpoint. */
@@ -218,7 +224,9 @@ public final class LegPaths {
      * there.
      */
     static List<Path> notes(Path folder) {
-        return Stream.of(BASE, FILLED, UNUSED, SET_BACK, SINCE, MARK).map(folder::resolve).toList();
+        return Stream.of(BASE, FLUSHES, FILLED, UNUSED, SET_BACK, SINCE, MARK)
+                .map(folder::resolve)
+                .toList();
     }
 
     /** And the folder, unless something else is in it. */

@@ -14,6 +14,7 @@ import dev.belay.qemu.pair.PairQmp.Command;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Manifest;
 import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replica.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import java.time.Duration;
 import java.util.HashMap;
@@ -94,7 +95,14 @@ final class DiskCopies {
         Reach.check(at);
         // Copying parts of a disk rests on blocks that are kept meanwhile.
         boolean mayCopyParts = KeptBlocks.canTell(qmp);
-        noted = at.base().map(PairCommand::missed).filter(_ -> mayCopyParts).filter(this::isOnAll);
+        var files =
+                ReplicaFiles.of(settings.runDir(), manifest.right().vm(), manifest.right().epoch());
+        noted =
+                at.base()
+                        .filter(base -> mayCopyParts && isOnAll(PairCommand.missed(base)))
+                        .filter(base ->
+                                disks.isEmpty() || new FlushCounter(files, base).isCurrent(at))
+                        .map(PairCommand::missed);
         if (noted.isEmpty() && mayCopyParts) {
             isCompared = comparison.run(at, told, checkAborted);
             noted = isCompared ? Optional.of(PairCommand.differs(secondary)) : Optional.empty();

@@ -18,7 +18,11 @@ final class NbdClient implements AutoCloseable {
     private static final long GREETING = 0x4e42444d41474943L;
     private static final long OPTION = 0x49484156454f5054L;
     private static final int FIXED_NEWSTYLE_WITHOUT_PADDING = 3;
-    private static final int EXPORT_NAME = 1;
+    private static final int ABORT = 2;
+    private static final int GO = 7;
+    private static final int ACK = 1;
+    private static final int INFO = 3;
+    private static final int UNKNOWN_EXPORT = 0x80000006;
     private static final int REQUEST = 0x25609513;
     private static final int REPLY = 0x67446698;
     private static final int READ = 0;
@@ -43,7 +47,7 @@ final class NbdClient implements AutoCloseable {
             negotiate(export);
         } catch (IOException e) {
             socket.close();
-            throw new IOException("cannot open the " + name, e);
+            throw e instanceof UnknownExport ? e : new IOException("cannot open the " + name, e);
         }
     }
 
@@ -53,6 +57,15 @@ final class NbdClient implements AutoCloseable {
 
         private DiskError(String message) {
             super(message);
+        }
+    }
+
+    /** The server is running, but has no export of this name. */
+    static final class UnknownExport extends IOException {
+        private static final long serialVersionUID = 1;
+
+        private UnknownExport(String name) {
+            super("there is no " + name);
         }
     }
 
@@ -74,12 +87,38 @@ final class NbdClient implements AutoCloseable {
         }
         in.skipNBytes(Short.BYTES); // the server's flags
         out.writeInt(FIXED_NEWSTYLE_WITHOUT_PADDING);
-        out.writeLong(OPTION);
-        out.writeInt(EXPORT_NAME);
+        option(GO, Integer.BYTES + export.length() + Short.BYTES);
         out.writeInt(export.length());
         out.writeBytes(export);
+        out.writeShort(0); // no further information is requested
+        int reply = optionReply();
+        while (reply == INFO) {
+            reply = optionReply();
+        }
+        if (reply == UNKNOWN_EXPORT) {
+            // Otherwise the server logs an error.
+            option(ABORT, 0);
+            int _ = optionReply();
+            throw new UnknownExport(name);
+        }
+        if (reply != ACK) {
+            throw new IOException("the server refused with code %x".formatted(reply));
+        }
+    }
+
+    private void option(int option, int length) throws IOException {
+        out.writeLong(OPTION);
+        out.writeInt(option);
+        out.writeInt(length);
+    }
+
+    /** Returns the type of the next reply, and skips its data. */
+    private int optionReply() throws IOException {
         out.flush();
-        in.skipNBytes(Long.BYTES + Short.BYTES); // the export's size and flags
+        in.skipNBytes(Long.BYTES + Integer.BYTES); // the magic number and the option
+        int type = in.readInt();
+        in.skipNBytes(in.readInt());
+        return type;
     }
 
     byte[] read(long offset, int length) throws IOException {

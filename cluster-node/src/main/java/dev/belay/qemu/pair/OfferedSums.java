@@ -4,7 +4,6 @@ import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.LegSums;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.StorageDaemon;
 import java.io.IOException;
@@ -100,7 +99,7 @@ public final class OfferedSums {
                 var leg = leg(settings, replica, k);
                 var path = replica.files().sums(k);
                 offered.add(new Offered(leg, path, SumsFile.create(path, Files.size(leg))));
-                show(server, k, path);
+                server.exportFile(PairCommand.sums(k), path);
             }
         } catch (IOException | RuntimeException e) {
             close(offered);
@@ -112,25 +111,6 @@ public final class OfferedSums {
                 .daemon()
                 .name("sums-" + replica.right().vm())
                 .start(() -> serve(replica, offered));
-    }
-
-    private static void show(PairQmp server, int k, Path path) {
-        var name = PairCommand.sums(k);
-        server.run(
-                "blockdev-add",
-                QmpClient.arguments()
-                        .put("driver", "file")
-                        .put("node-name", name)
-                        .put("filename", path.toString())
-                        .put("locking", "off"));
-        server.run(
-                "block-export-add",
-                QmpClient.arguments()
-                        .put("type", "nbd")
-                        .put("id", name)
-                        .put("node-name", name)
-                        .put("name", name)
-                        .put("writable", true));
     }
 
     private static void serve(Replica replica, List<Offered> offered) {

@@ -7,6 +7,7 @@ import dev.belay.os.Waiting;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replica.QemuCommand;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -191,6 +192,25 @@ public final class PairQmp {
             }
         }
         return Optional.empty();
+    }
+
+    /** Lets the primary read and write a small file over NBD. */
+    void exportFile(String name, Path file) {
+        run(
+                "blockdev-add",
+                QmpClient.arguments()
+                        .put("driver", "file")
+                        .put("node-name", name)
+                        .put("filename", file.toString())
+                        .put("locking", "off"));
+        run(
+                "block-export-add",
+                QmpClient.arguments()
+                        .put("type", "nbd")
+                        .put("id", name)
+                        .put("node-name", name)
+                        .put("name", name)
+                        .put("writable", true));
     }
 
     /** Names of the dirty bitmaps that a node has. */

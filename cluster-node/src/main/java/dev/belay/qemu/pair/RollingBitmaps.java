@@ -15,7 +15,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Two bitmaps on the quorum node both record each write when it ends. After a flush of the peer,
  * one is cleared; the other still has everything since before that flush began. So together they
- * always cover what is not durable there, and the node keeps no state of its own. Blocks.
+ * always cover what is not durable there. {@link FlushCounter} detects a copy that lost more.
+ * Blocks.
  */
 final class RollingBitmaps {
     private static final Logger log = LoggerFactory.getLogger(RollingBitmaps.class);
@@ -85,6 +86,8 @@ final class RollingBitmaps {
             half.loss().lost("a flush of its disk failed");
             throw e;
         }
+        new FlushCounter(half.replica().files(), half.state().partner().epoch())
+                .increment(half.state().at());
         // In lockstep QEMU acknowledges a write that the secondary missed.
         boolean missed =
                 half.state().isLockstep()

@@ -175,6 +175,8 @@ public final class Takeover {
         GuestWeight.usual(replica);
         above.stayWhenFailed();
         leaveChain(qmp);
+        // An open file there would tie QEMU to the local disk.
+        qmp.deleteNodes(List.of(FlushCounter.NAME));
         legs.discard(replica.manifest().spec(), replica.right().epoch());
         laps.lap("released the temporary lockstep disk buffers");
         return laps.all();

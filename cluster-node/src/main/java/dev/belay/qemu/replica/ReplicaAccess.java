@@ -12,7 +12,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Grants a replica's confined processes what they need at each stage, and nothing else. */
@@ -23,7 +22,7 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
     public void beforeStorage(boolean confined) throws IOException {
         var grants = replica.files().grants(Role.STORAGE);
         grants.reset(confined);
-        var own = checksums();
+        var own = resyncFiles();
         own.add(Grant.socket(replica.files().qmp(Role.STORAGE)));
         own.add(Grant.read(settings.seekLibrary().toString()));
         grants.set("own", own);
@@ -85,7 +84,7 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
 
     private List<Grant> own() {
         var files = replica.files();
-        var own = checksums();
+        var own = resyncFiles();
         own.add(Grant.write(files.serial()));
         Stream.of(files.qmp(Role.QEMU), files.console(), files.agent(), files.screen())
                 .map(Grant::socket)
@@ -104,10 +103,13 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         return own;
     }
 
-    private List<Grant> checksums() {
-        return spec().mirroredDisks().stream()
-                .map(k -> Grant.write(replica.files().sums(k)))
-                .collect(Collectors.toCollection(ArrayList::new));
+    private List<Grant> resyncFiles() {
+        var grants = new ArrayList<Grant>();
+        spec().mirroredDisks().forEach(k -> grants.add(Grant.write(replica.files().sums(k))));
+        if (spec().isMirrored()) {
+            grants.add(Grant.write(new LegPaths(settings).flushCounter(spec().name())));
+        }
+        return grants;
     }
 
     /** Lets QEMU connect to its secondary, mirror or migration target. */

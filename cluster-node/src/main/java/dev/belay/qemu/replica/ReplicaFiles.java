@@ -101,6 +101,11 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("sums" + k);
     }
 
+    /** How often a primary has flushed the disks of this peer. */
+    public Path flushCount(Epoch peer) {
+        return dir.resolve("flushes." + peer);
+    }
+
     public Path qmp(Role role) {
         return dir.resolve(role.stem + ".qmp");
     }

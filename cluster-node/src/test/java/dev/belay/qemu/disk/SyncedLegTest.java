@@ -141,9 +141,9 @@ class SyncedLegTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"2,false,false", "3,false,true", "3,true,false"})
-    void afterAPowerCutTheSameFileCountsOnceAllPrimariesTrackUnflushedWrites(
-            int version, boolean replaced, boolean counts) throws IOException {
+    @CsvSource({"false,false,false", "true,false,true", "true,true,false"})
+    void afterAPowerCutTheSameFileCountsIfItsPrimaryCountedFlushes(
+            boolean hasCounter, boolean replaced, boolean counts) throws IOException {
         reboot();
         if (replaced) {
             Files.move(
@@ -151,7 +151,9 @@ class SyncedLegTest {
                     leg(),
                     StandardCopyOption.REPLACE_EXISTING);
         }
-        legs = new LegFiles(NoQemu.in(dir, Optional.empty()), version);
+        if (hasCounter) {
+            Files.createFile(legs.paths().flushCounter(VM));
+        }
 
         assertThat(heldForTheNext().isPresent()).isEqualTo(counts);
     }
