@@ -24,6 +24,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
@@ -64,15 +65,18 @@ class RealDataPathTest {
         lab.pair(lab.a, 1, lab.b, 2);
     }
 
+    private Path startWithSharedDisk(UnaryOperator<DiskSpec> options) throws Exception {
+        var file = Files.write(lab.a.dir.resolve("shared"), new byte[8 << 20]);
+        var disk = new DiskSpec("data", DiskKind.SHARED, Optional.of(file.toString()), "raw", 0);
+        lab.withDataDisk(options.apply(disk), PairPurpose.MIGRATION);
+        lab.start(lab.a, 1);
+        return file;
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void aSharedDiskIsLockedAndTrimFreesItsSpace(boolean fastPath) throws Exception {
-        var file = Files.write(lab.a.dir.resolve("shared"), new byte[8 << 20]);
-        lab.withDataDisk(
-                new DiskSpec("data", DiskKind.SHARED, Optional.of(file.toString()), "raw", 0)
-                        .withFastPath(fastPath),
-                PairPurpose.MIGRATION);
-        lab.start(lab.a, 1);
+        var file = startWithSharedDisk(disk -> disk.withFastPath(fastPath));
         assertThat(lab.disks(lab.a, 1).nodes().containsKey("file1")).isEqualTo(!fastPath);
         assertThat(usedMib(file)).isEqualTo(8);
 
@@ -90,12 +94,7 @@ class RealDataPathTest {
 
     @Test
     void aPreallocatedSharedDiskKeepsItsSpace() throws Exception {
-        var file = Files.write(lab.a.dir.resolve("shared"), new byte[8 << 20]);
-        lab.withDataDisk(
-                new DiskSpec("data", DiskKind.SHARED, Optional.of(file.toString()), "raw", 0)
-                        .withPreallocate(true),
-                PairPurpose.MIGRATION);
-        lab.start(lab.a, 1);
+        var file = startWithSharedDisk(disk -> disk.withPreallocate(true));
         lab.inGuest("blkdiscard /dev/vdb");
         assertThat(usedMib(file)).isEqualTo(8);
     }

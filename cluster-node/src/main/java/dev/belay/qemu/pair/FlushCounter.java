@@ -58,8 +58,7 @@ public record FlushCounter(ReplicaFiles files, Epoch peer) {
             export.write(0, ByteBuffer.allocate(SIZE).putLong(peer.value()).putLong(next).array());
             export.flush();
         } catch (NbdClient.UnknownExport _) {
-            // It was started before the update from 0.2.0 was final, and offers no base after a
-            // power cut.
+            // The peer predates the counter, so its disks are compared after a power cut.
             return;
         }
         DurableFile.write(file(), Long.toString(next));
