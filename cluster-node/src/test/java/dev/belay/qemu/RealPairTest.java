@@ -508,7 +508,7 @@ class RealPairTest {
         lab.start(lab.b, 3);
         assertThat(lab.records()).isBetween(acknowledged, acknowledged + 1);
         assertThat(lab.b.settings.disksDir().resolve("legs/web").toFile().list())
-                .containsExactlyInAnyOrder("root.raw", "filled.json", "since.json");
+                .containsExactlyInAnyOrder("root.raw", "filled.json", "since.json", "flushes");
     }
 
     /** What the guest writes after the takeover is newer than what the overlays hold. */
@@ -540,7 +540,7 @@ class RealPairTest {
         lab.start(lab.b, 3);
         assertThat(lab.records()).isBetween(acknowledged, acknowledged + 1);
         assertThat(lab.b.settings.disksDir().resolve("legs/web").toFile().list())
-                .containsExactlyInAnyOrder("root.raw", "filled.json", "since.json");
+                .containsExactlyInAnyOrder("root.raw", "filled.json", "since.json", "flushes");
     }
 
     /** The newest bytes are in memory and in files that go with the process, until it is over. */
@@ -815,7 +815,7 @@ class RealPairTest {
                     .doesNotContain(TapNames.of(server.settings).table());
             assertThat(server.settings.disksDir().resolve("legs/web").toFile().list())
                     .contains("root.raw")
-                    .isSubsetOf("root.raw", "filled.json", "base.json", "since.json");
+                    .isSubsetOf("root.raw", "filled.json", "base.json", "since.json", "flushes");
         }
     }
 }
