@@ -185,8 +185,12 @@ public final class ChaosCommand implements Callable<Integer> {
         try (var _ = RunningChaos.in(out, run::end)) {
             var result = run.run();
             say(
-                    "%d faults with seed %d; history and logs: %s"
-                            .formatted(result.faults(), number, out.toAbsolutePath()));
+                    "%d faults with seed %d; %s: %s"
+                            .formatted(
+                                    result.faults(),
+                                    number,
+                                    result.isGood() ? "history" : "history and logs",
+                                    out.toAbsolutePath()));
             return tell(result.verdict());
         }
     }

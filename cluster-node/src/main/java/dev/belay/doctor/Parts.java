@@ -50,7 +50,8 @@ final class Parts implements Check {
                         .distinct()
                         .collect(Collectors.joining(", "));
         if (!well.isEmpty()) {
-            findings.add(Finding.good(ABOUT, "Healthy: %s.".formatted(well)));
+            findings.add(
+                    Finding.good(ABOUT, "These sensors report no problems: %s.".formatted(well)));
         }
         if (parts.stream()
                 .filter(part -> part.kind() == Kind.DRIVE)

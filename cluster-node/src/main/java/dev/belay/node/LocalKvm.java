@@ -2,6 +2,7 @@ package dev.belay.node;
 
 import dev.belay.qemu.host.KvmCheck;
 import dev.belay.qemu.host.QemuSettings;
+import java.nio.file.Files;
 import java.util.Optional;
 
 /** This machine's KVM, for callers that start nodes and have no node configuration yet. */
@@ -11,7 +12,10 @@ public final class LocalKvm {
     /** Returns why it cannot run the test guest with the launcher's QEMU, as a clause. Blocks. */
     public static Optional<String> failure() {
         if (!KvmCheck.deviceOpens()) {
-            return Optional.of("/dev/kvm cannot be opened");
+            return Optional.of(
+                    Files.exists(KvmCheck.DEVICE)
+                            ? "/dev/kvm cannot be opened"
+                            : "/dev/kvm is missing");
         }
         var qemu =
                 QemuSettings.program(

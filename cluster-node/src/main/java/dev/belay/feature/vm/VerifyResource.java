@@ -6,15 +6,19 @@ import dev.belay.entity.Reply;
 import dev.belay.http.Answers;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Carrier;
+import dev.belay.http.Problem;
+import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.model.RunRight;
+import dev.belay.os.Failures;
 import dev.belay.server.GuestStreams;
 import dev.belay.server.ServerDesk;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeoutException;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
@@ -32,7 +36,7 @@ record VerifyResource(ApiContext api) implements Resource {
         var vm = VmResource.name(name);
         return VmResource.finder(api)
                 .apply(vm)
-                .thenCompose(state -> api.carrier().within(begin(state, repair)))
+                .thenCompose(state -> begin(state, repair))
                 .thenApply(begun ->
                         Carrier.done(
                                 begun,
@@ -64,10 +68,27 @@ record VerifyResource(ApiContext api) implements Resource {
     }
 
     private CompletionStage<Reply<GuestStreams>> open(RunRight replica, boolean repair) {
-        return api.servers()
-                .open(
-                        replica.server(),
-                        replyTo -> new ServerDesk.VerifyDisks(replica, repair, replyTo));
+        var opened =
+                api.servers()
+                        .open(
+                                replica.server(),
+                                replyTo -> new ServerDesk.VerifyDisks(replica, repair, replyTo));
+        return namingTheServer(replica, api.carrier().within(opened));
+    }
+
+    /** The usual message for a timeout would point to the quorum. */
+    static <T> CompletionStage<T> namingTheServer(RunRight replica, CompletionStage<T> answer) {
+        var silent =
+                new Problem(
+                        Problem.Code.NOT_ANSWERING,
+                        "Server %s, which has a copy of the disks of VM '%s', did not respond."
+                                .formatted(replica.server(), replica.vm()),
+                        "Check it with 'belay server list', and try again when the VM is protected.");
+        return answer.exceptionallyCompose(thrown ->
+                CompletableFuture.failedFuture(
+                        Failures.unwrap(thrown) instanceof TimeoutException
+                                ? new ProblemException(silent)
+                                : thrown));
     }
 
     private static Optional<String> refusal(VmState.Present state) {

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  * no ordinary guest runs.
  */
 public record KvmCheck(Path qemu, Path kernel, Path initrd) {
-    private static final Path DEVICE = Path.of("/dev/kvm");
+    public static final Path DEVICE = Path.of("/dev/kvm");
     private static final String NO_PROGRESS = "it made no progress";
     private static final String READY = "BELAY-GUEST READY";
     private static final Pattern FAILURE =

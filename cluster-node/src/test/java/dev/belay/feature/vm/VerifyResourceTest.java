@@ -1,0 +1,35 @@
+package dev.belay.feature.vm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+import dev.belay.http.Faults;
+import dev.belay.http.Problem;
+import dev.belay.model.Epoch;
+import dev.belay.model.Incarnation;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
+import org.junit.jupiter.api.Test;
+
+class VerifyResourceTest {
+    @Test
+    void aTimeoutNamesTheServerAndNotTheQuorum() {
+        var mirror =
+                new RunRight(
+                        new VmName("web"),
+                        new Epoch(2),
+                        new ServerName("bravo"),
+                        new Incarnation(1));
+        var answer =
+                VerifyResource.namingTheServer(
+                        mirror, CompletableFuture.failedFuture(new TimeoutException()));
+
+        var problem = Faults.problem(catchThrowable(answer.toCompletableFuture()::join), "verify");
+
+        assertThat(problem.code()).isEqualTo(Problem.Code.NOT_ANSWERING);
+        assertThat(problem.toString()).contains("Server bravo", "'web'").doesNotContain("quorum");
+    }
+}
