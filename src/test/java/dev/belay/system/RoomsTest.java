@@ -91,6 +91,7 @@ class RoomsTest {
                 "node",
                 "feature",
                 "cli fencing",
+                "foreign",
                 "config spec",
                 "http qemu tunnel health installed",
                 "tls backup",

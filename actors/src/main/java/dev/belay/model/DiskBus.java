@@ -6,5 +6,7 @@ public enum DiskBus {
     /** For guests that do not know virtio, or not yet. */
     SATA,
     /** The guest sees no disk, but the flash memory in which UEFI keeps its variables. */
-    FLASH
+    FLASH,
+    /** No device: the disk stores the state of the TPM. */
+    TPM
 }

@@ -41,6 +41,11 @@ public record DiskSpec(
                     false,
                     DiskBus.FLASH);
 
+    /** The state of a TPM. As a mirrored disk it is replicated and backed up with the others. */
+    public static final DiskSpec TPM_STATE =
+            new DiskSpec(
+                    "tpm-state", DiskKind.MIRRORED, Optional.empty(), "raw", 1, false, DiskBus.TPM);
+
     /** A disk that the guest can write. */
     public DiskSpec(String name, DiskKind kind, Optional<String> path, String format, int sizeMiB) {
         this(name, kind, path, format, sizeMiB, false);
@@ -84,6 +89,15 @@ public record DiskSpec(
 
     public boolean isFlash() {
         return bus == DiskBus.FLASH;
+    }
+
+    public boolean isTpm() {
+        return bus == DiskBus.TPM;
+    }
+
+    /** Whether Belay added the disk to store firmware state, so that the guest sees no disk. */
+    public boolean isInternal() {
+        return isFlash() || isTpm();
     }
 
     public DiskSpec withFormat(String found) {

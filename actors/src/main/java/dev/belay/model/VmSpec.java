@@ -54,7 +54,8 @@ public record VmSpec(
         Optional<CloudInit> cloudInit,
         CloudNetwork cloudNetwork,
         boolean secureBoot2023,
-        Optional<Boolean> vapic)
+        Optional<Boolean> vapic,
+        Hardware hardware)
         implements VmSpecBuilder.With {
     public VmSpec {
         disks = List.copyOf(disks);
@@ -84,7 +85,8 @@ public record VmSpec(
                 Optional.empty(),
                 CloudNetwork.NONE,
                 false,
-                Optional.empty());
+                Optional.empty(),
+                Hardware.LEGACY);
     }
 
     /**
@@ -122,6 +124,19 @@ public record VmSpec(
     /** Takes an existing VM's {@link #vapic}, unless this specification asks for the opposite. */
     public VmSpec withDefaultVapicOf(VmSpec vm) {
         return withVapic(vapic.filter(wanted -> wanted != vm.hasVapic()).or(vm::vapic));
+    }
+
+    /** Sets the hardware, and adds or removes the disk that stores the TPM's state. */
+    public VmSpec withSettled(Hardware settled) {
+        var kept = disks.stream().filter(disk -> settled.hasTpm() || !disk.isTpm());
+        var added =
+                Stream.of(DiskSpec.TPM_STATE).filter(_ -> settled.hasTpm() && tpmDisk().isEmpty());
+        return withHardware(settled).withDisks(Stream.concat(kept, added).toList());
+    }
+
+    /** The index of the disk with the TPM's state; empty: the VM has no TPM. */
+    public Optional<Integer> tpmDisk() {
+        return mirroredDisks().stream().filter(k -> disks.get(k).isTpm()).findFirst();
     }
 
     public boolean hasScreen() {

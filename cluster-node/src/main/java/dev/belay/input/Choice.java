@@ -6,6 +6,7 @@ import dev.belay.model.DiskBus;
 import dev.belay.model.DiskKind;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
+import dev.belay.model.Ipv6;
 import dev.belay.model.Level;
 import dev.belay.model.OnPowerOff;
 import java.util.List;
@@ -24,6 +25,7 @@ public record Choice<E extends Enum<E>>(List<E> offered) {
     public static final Choice<CardModel> CARD_MODEL = new Choice<>(List.of(CardModel.values()));
     public static final Choice<GuestSystem> SYSTEM = new Choice<>(List.of(GuestSystem.values()));
     public static final Choice<Firmware> FIRMWARE = new Choice<>(List.of(Firmware.values()));
+    public static final Choice<Ipv6> IPV6 = new Choice<>(List.of(Ipv6.values()));
 
     public Optional<E> of(String word) {
         return offered.stream()

@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.ser.std.StdSerializer;
 import dev.belay.http.Json;
 import dev.belay.model.CdromSpec;
 import dev.belay.model.ClusterImage;
+import dev.belay.model.Ipv6;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import java.io.IOException;
@@ -55,6 +56,20 @@ public final class SpecFields {
             var value = field.getValue();
             if (!value.isNull() && !(value.isArray() && value.isEmpty())) {
                 fields.withObjectProperty("cloudInit").set(field.getKey(), value);
+            }
+        }
+        for (var field : fields.remove("hardware").properties()) {
+            if (!field.getValue().isNull()) {
+                fields.set(field.getKey(), field.getValue());
+            }
+        }
+        for (int k = 0; k < spec.nics().size(); k++) {
+            var nic = (ObjectNode) fields.path("nics").path(k);
+            if (spec.nics().get(k).vlan().isEmpty()) {
+                nic.remove("vlan");
+            }
+            if (spec.nics().get(k).ipv6() == Ipv6.DROPPED) {
+                nic.remove("ipv6");
             }
         }
         if (spec.vapic().isEmpty()) {

@@ -17,6 +17,7 @@ import dev.belay.model.DiskSpec;
 import dev.belay.model.Fault;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
+import dev.belay.model.Ipv6;
 import dev.belay.model.KernelBoot;
 import dev.belay.model.Level;
 import dev.belay.model.NicSpec;
@@ -44,10 +45,10 @@ public final class SpecReader {
     public static final int MOST_MEMORY_MIB = 4 * 1024 * 1024;
 
     /** QEMU's command has room for no more. */
-    private static final int MOST_NICS = 4;
+    public static final int MOST_NICS = 4;
 
     /** The ports of the one controller that a VM has. */
-    private static final int MOST_SATA = 6;
+    public static final int MOST_SATA = 6;
 
     private static final int LONGEST_PATH = 1024;
     private static final int LEAST_BUDGET_MILLIS = 50;
@@ -56,7 +57,7 @@ public final class SpecReader {
     public static final String PATH_FORM =
             "an absolute path on the server, like /srv/vms/web.qcow2";
     private static final Pattern DISK_NAME = Pattern.compile("[a-zA-Z][a-zA-Z0-9-]{0,30}");
-    private static final Pattern BRIDGE = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,14}");
+    public static final Pattern BRIDGE = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,14}");
 
     /** All fields that {@code vm show --json} prints. */
     private static final Set<String> SHOWN =
@@ -117,11 +118,13 @@ public final class SpecReader {
             vm.fault("secureBoot2023", "requires firmware: uefi-secure");
         }
         var firstStart = CloudInitReader.read(vm);
+        var hardware = HardwareReader.read(vm, system);
         vm.refuseOthers(wasShown ? SHOWN : Set.of());
         return VmSpec.of(name, memory)
                 .withCpus(cpus)
                 .withBoot(boot)
-                .withDisks(UefiVarsDisk.among(disks, firmware, vm))
+                .withDisks(InternalDisks.among(disks, firmware, hardware, vm))
+                .withHardware(hardware)
                 .withNics(nics)
                 .withLevel(level)
                 .withPlacement(placement)
@@ -291,8 +294,8 @@ public final class SpecReader {
                             .formatted(article(kind), word(kind)));
         }
         boolean fastPath = disk.flag("fastPath", false);
-        if (fastPath && bus == DiskBus.FLASH) {
-            disk.fault("fastPath", "not allowed for the Secure Boot disk");
+        if (fastPath && (bus == DiskBus.FLASH || bus == DiskBus.TPM)) {
+            disk.fault("fastPath", "not allowed for the Secure Boot disk or the TPM disk");
         }
         boolean preallocate = disk.flag("preallocate", false);
         if (preallocate && kind == DiskKind.EPHEMERAL) {
@@ -373,8 +376,11 @@ public final class SpecReader {
                     if (vhost && model != CardModel.VIRTIO) {
                         nic.fault("vhost", "requires model: virtio");
                     }
+                    int id = nic.number("vlan", 1, NicSpec.MAX_VLAN, Optional.of(0));
+                    var vlan = Optional.of(id).filter(_ -> nic.has("vlan"));
+                    var ipv6 = nic.choice("ipv6", Choice.IPV6).orElse(Ipv6.DROPPED);
                     nic.refuseOthers();
-                    return new NicSpec(bridge, mac, address, model, vhost);
+                    return new NicSpec(bridge, mac, address, model, vhost, vlan, ipv6);
                 });
     }
 

@@ -1239,6 +1239,12 @@ components:
         cloudInit: {$ref: '#/components/schemas/CloudInitWish'}
         secureBoot2023: {type: boolean, description: Add Microsoft's 2023 Secure Boot certificates at each start if they are missing}
         vapic: {type: boolean, description: 'Add the option ROM that speeds up 32-bit Windows XP and 2003, but slows down lockstep. Default: false for a new VM, otherwise unchanged'}
+        cpu: {type: string, description: 'x86-64-v2, x86-64-v3, host, a QEMU model, auto (the highest level that all servers have) or none (the setting of the server). Default: auto for a new VM, otherwise unchanged'}
+        uuid: {type: string, description: 'The SMBIOS UUID, auto or none. Default: auto for a new VM, otherwise unchanged'}
+        rng: {type: boolean, description: 'Add a virtio random number device. Default: true for a new VM, otherwise unchanged'}
+        tpm: {type: boolean, description: 'Add a TPM 2.0. Default: true for a new Windows VM with UEFI, otherwise unchanged'}
+        generationId: {type: string, description: 'auto, none or a UUID. A new VM always gets a new value. Default: auto for a new Windows VM, otherwise unchanged'}
+        timeZone: {type: string, description: 'The time zone of a Windows guest, such as America/New_York. Default: that of the server'}
         priority: {type: integer, format: int32, minimum: 0, maximum: 1000, description: VMs with a higher priority go first when capacity is low or many VMs are starting. Defaults to 100}
         placement: {$ref: '#/components/schemas/Placement'}
         kernel: {type: string, description: 'A Linux kernel to boot directly. Requires initrd. If omitted, the VM boots from its first disk'}
@@ -1395,6 +1401,8 @@ components:
         address: {type: string, description: For display only. It is not configured in the guest}
         model: {type: string, description: 'virtio (default), e1000e, e1000 or rtl8139'}
         vhost: {type: boolean, default: false, description: Use vhost-net for a virtio NIC. Not available at level system}
+        vlan: {type: integer, format: int32, minimum: 1, maximum: 4094, description: The VLAN ID. The guest sees untagged frames}
+        ipv6: {type: string, description: 'Outgoing IPv6 at level system: dropped (default), or held until the next checkpoint'}
     Adjustment:
       type: object
       description: Omitted fields are left unchanged.
@@ -1474,6 +1482,12 @@ components:
         cloudInit: {allOf: [{$ref: '#/components/schemas/CloudInit'}]}
         secureBoot2023: {type: boolean, description: Add Microsoft's 2023 Secure Boot certificates at each start if they are missing}
         vapic: {type: boolean, description: 'Whether the VM has the option ROM that speeds up 32-bit Windows XP and 2003. Absent for VMs from earlier releases, which have it'}
+        cpu: {type: string, description: The CPU level or model. Absent if the VM uses the setting of its server}
+        uuid: {type: string, description: The SMBIOS UUID. Absent if the VM has none}
+        rng: {type: boolean, description: Present only if the VM has a random number device}
+        tpm: {type: boolean, description: Present only if the VM has a TPM}
+        generationId: {type: string, description: Changes when the VM is restored. Absent if the VM has none}
+        timeZone: {type: string, description: Present only if set}
         placement: {allOf: [{$ref: '#/components/schemas/Placement'}]}
         kernel: {type: string, nullable: true}
         initrd: {type: string, nullable: true}
@@ -1522,7 +1536,7 @@ components:
         format: {type: string, enum: [raw, qcow2]}
         sizeMiB: {type: integer, format: int32, description: 0 means the size of the file or image}
         readOnly: {type: boolean, description: Whether the disk is read-only for the guest}
-        bus: {type: string, enum: [VIRTIO, SATA, FLASH], description: FLASH is used for the uefi-variables disk that Belay adds for Secure Boot}
+        bus: {type: string, enum: [VIRTIO, SATA, FLASH, TPM], description: FLASH and TPM are used for the disks that Belay adds for Secure Boot and the TPM}
         fastPath: {type: boolean, description: Present only if true}
         preallocate: {type: boolean, description: Present only if true}
     Cdrom:
@@ -1562,6 +1576,8 @@ components:
         address: {type: string, nullable: true}
         model: {type: string, enum: [VIRTIO, E1000E, E1000, RTL8139]}
         vhost: {type: boolean, description: Present only if true}
+        vlan: {type: integer, format: int32, description: Present only if set}
+        ipv6: {type: string, enum: [DROPPED, HELD], description: Present only if HELD}
     Lockstep:
       type: object
       nullable: true

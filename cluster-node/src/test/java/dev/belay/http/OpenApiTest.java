@@ -224,7 +224,9 @@ class OpenApiTest {
         var names = new TreeSet<>(own.stream().map(RecordComponent::getName).toList());
         names.addAll(SpecFields.names());
         assertThat(texts(schema("VM").path("required"))).containsExactlyInAnyOrderElementsOf(names);
-        names.addAll(List.of("secureBoot2023", "vapic")); // Present only when they are set.
+        // Present only when they are set.
+        names.addAll(
+                List.of("secureBoot2023 vapic cpu uuid rng tpm generationId timeZone".split(" ")));
         assertThat(properties("VM")).containsExactlyInAnyOrderElementsOf(names);
         for (var component : own) {
             assertThat(mayBeNull(property("VM", component.getName())))

@@ -1,0 +1,44 @@
+package dev.belay.model;
+
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The x86-64 microarchitecture levels, as features on top of QEMU's qemu64. A named model would
+ * exclude servers of the other vendor. Running VMs depend on these lists, so they never change.
+ */
+public enum CpuLevel {
+    V2("ssse3 sse4.1 sse4.2 popcnt aes pclmulqdq"),
+    V3("avx avx2 bmi1 bmi2 f16c fma abm movbe xsave");
+
+    private final String added;
+
+    CpuLevel(String added) {
+        this.added = added;
+    }
+
+    public static Optional<CpuLevel> named(String name) {
+        return Arrays.stream(values()).filter(level -> level.text().equals(name)).findFirst();
+    }
+
+    /** Returns the highest level that these features satisfy. */
+    public static Optional<CpuLevel> highest(Collection<String> features) {
+        return Arrays.stream(values())
+                .filter(level -> features.containsAll(level.features()))
+                .reduce((_, higher) -> higher);
+    }
+
+    public String text() {
+        return this == V2 ? "x86-64-v2" : "x86-64-v3";
+    }
+
+    public List<String> features() {
+        return Arrays.stream(values())
+                .filter(level -> level.compareTo(this) <= 0)
+                .flatMap(level -> Stream.of(level.added.split(" ")))
+                .toList();
+    }
+}

@@ -1,0 +1,73 @@
+package dev.belay.model;
+
+import io.soabase.recordbuilder.core.RecordBuilder;
+import java.util.Optional;
+
+/**
+ * Virtual hardware that is chosen when a VM is created. In a request, an empty component leaves the
+ * choice to Belay, and text may be {@link #AUTO} or {@link #NONE}. In a stored VM, an empty
+ * component means that the VM does not have it.
+ *
+ * @param cpu a {@link CpuLevel}, {@code host} or a QEMU model; empty: the server's setting
+ * @param uuid the SMBIOS UUID, to which licenses are tied
+ * @param rng whether the guest has a random number device
+ * @param tpm whether the guest has a TPM 2.0. See {@link VmSpec#withSettled}
+ * @param generationId tells Windows, by changing, that its disks were rolled back
+ * @param timeZone the zone of a Windows guest's hardware clock; empty: the server's
+ */
+@RecordBuilder
+public record Hardware(
+        Optional<String> cpu,
+        Optional<String> uuid,
+        Optional<Boolean> rng,
+        Optional<Boolean> tpm,
+        Optional<String> generationId,
+        Optional<String> timeZone)
+        implements HardwareBuilder.With {
+    public static final String AUTO = "auto";
+    public static final String NONE = "none";
+
+    /** The hardware of VMs from 0.2.0 and earlier. */
+    public static final Hardware LEGACY =
+            new Hardware(
+                    Optional.empty(),
+                    Optional.empty(),
+                    Optional.empty(),
+                    Optional.empty(),
+                    Optional.empty(),
+                    Optional.empty());
+
+    public boolean hasRng() {
+        return rng.orElse(false);
+    }
+
+    public boolean hasTpm() {
+        return tpm.orElse(false);
+    }
+
+    /**
+     * Turns a request into what is stored.
+     *
+     * @param base supplies what the request omits
+     * @param fresh supplies what is {@link #AUTO} and missing in {@code base}
+     */
+    public Hardware settled(Hardware base, Hardware fresh) {
+        return new Hardware(
+                settled(cpu, fresh.cpu.or(base::cpu), base.cpu),
+                settled(uuid, base.uuid.or(fresh::uuid), base.uuid),
+                rng.or(base::rng).filter(wanted -> wanted),
+                tpm.or(base::tpm).filter(wanted -> wanted),
+                settled(generationId, base.generationId.or(fresh::generationId), base.generationId),
+                timeZone);
+    }
+
+    private static Optional<String> settled(
+            Optional<String> requested, Optional<String> automatic, Optional<String> omitted) {
+        if (requested.isEmpty()) {
+            return omitted;
+        }
+        return requested.get().equals(AUTO)
+                ? automatic
+                : requested.filter(value -> !value.equals(NONE));
+    }
+}

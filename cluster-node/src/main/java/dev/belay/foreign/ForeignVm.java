@@ -1,0 +1,76 @@
+package dev.belay.foreign;
+
+import dev.belay.model.CardModel;
+import dev.belay.model.Firmware;
+import dev.belay.model.GuestSystem;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A VM as another hypervisor describes it. All text comes from the source and is untrusted.
+ *
+ * @param disks the boot disk first, then in the source's order
+ * @param warnings sentences about what is left behind
+ */
+public record ForeignVm(
+        Optional<String> name,
+        int cpus,
+        long memoryMiB,
+        Optional<GuestSystem> system,
+        Firmware firmware,
+        boolean tpm,
+        Optional<String> uuid,
+        boolean guestAgent,
+        List<Disk> disks,
+        List<Nic> nics,
+        List<String> warnings) {
+    public ForeignVm {
+        disks = List.copyOf(disks);
+        nics = List.copyOf(nics);
+        warnings = List.copyOf(warnings);
+    }
+
+    /**
+     * @param id names the disk in {@code --disk ID=PATH}, such as {@code scsi0}; unique in the VM
+     * @param controller the source's controller, such as {@code LSI SAS}
+     * @param virtio whether the guest already has virtio storage drivers
+     * @param sizeBytes the virtual size, if the description gives it
+     */
+    public record Disk(
+            String id,
+            Origin origin,
+            String controller,
+            boolean virtio,
+            Optional<Long> sizeBytes) {}
+
+    /** Where a disk's data is. */
+    public sealed interface Origin {}
+
+    /**
+     * A file, named exactly as in the description, so it may be an absolute or Windows path.
+     *
+     * @param format a qemu-img format name, if the description gives one
+     */
+    public record File(String reference, Optional<String> format, boolean gzip) implements Origin {}
+
+    /** A Proxmox or libvirt storage volume, or a network disk. Only the user knows its path. */
+    public record Volume(String reference) implements Origin {}
+
+    /** Chunks of 1 MiB in this directory of an XVA, such as {@code Ref:12}. */
+    public record Chunks(String directory) implements Origin {}
+
+    /** A disk without data. */
+    public record Blank() implements Origin {}
+
+    /**
+     * @param network the source's network, switch or bridge; empty text if it names none
+     * @param model the Belay model for which the guest is most likely to have a driver
+     * @param sourceModel the source's model, such as {@code vmxnet3}
+     */
+    public record Nic(
+            String network,
+            Optional<String> mac,
+            CardModel model,
+            String sourceModel,
+            Optional<Integer> vlan) {}
+}

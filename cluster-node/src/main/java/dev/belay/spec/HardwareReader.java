@@ -1,0 +1,62 @@
+package dev.belay.spec;
+
+import dev.belay.input.Fields;
+import dev.belay.model.CpuLevel;
+import dev.belay.model.GuestSystem;
+import dev.belay.model.Hardware;
+import java.time.ZoneId;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.Set;
+import java.util.regex.Pattern;
+
+/** Reads the fields of a specification that make up its {@link Hardware}. */
+final class HardwareReader {
+    private static final Pattern UUID =
+            Pattern.compile("(?i)auto|none|\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
+
+    /** No commas, so that a model cannot carry other QEMU options. */
+    private static final Pattern MODEL = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}");
+
+    private static final Set<String> ZONES = ZoneId.getAvailableZoneIds();
+
+    private HardwareReader() {}
+
+    static Hardware read(Fields vm, GuestSystem system) {
+        var cpu =
+                vm.text(
+                        "cpu",
+                        100,
+                        "auto, x86-64-v2, x86-64-v3, host, a QEMU CPU model such as EPYC, or none (the server's setting); set the number of CPUs with cpus",
+                        HardwareReader::isCpu);
+        var timeZone =
+                vm.text("timeZone", 100, "a time zone such as America/New_York", ZONES::contains);
+        if (timeZone.isPresent() && system != GuestSystem.WINDOWS) {
+            vm.fault(
+                    "timeZone",
+                    "requires system: windows, because other guests keep their hardware clock in UTC");
+        }
+        return new Hardware(
+                cpu,
+                uuid(vm, "uuid"),
+                vm.flag("rng"),
+                vm.flag("tpm"),
+                uuid(vm, "generationId"),
+                timeZone);
+    }
+
+    private static boolean isCpu(String text) {
+        return text.startsWith("x86-64")
+                ? CpuLevel.named(text).isPresent()
+                : MODEL.matcher(text).matches() && !text.matches("\\d{1,2}|help");
+    }
+
+    private static Optional<String> uuid(Fields vm, String field) {
+        return vm.text(
+                        field,
+                        100,
+                        "auto, none or a UUID such as 564d6c27-96ea-1207-6f0b-b11d81469b0b",
+                        text -> UUID.matcher(text).matches())
+                .map(text -> text.toLowerCase(Locale.ROOT));
+    }
+}
