@@ -1,0 +1,68 @@
+package dev.belay.foreign;
+
+import static java.nio.charset.StandardCharsets.UTF_16LE;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
+
+/** Writes a .vmcx file with one key table and without checksums. */
+final class VmcxWriter {
+    static final int LIST = 0x2000;
+    static final int TABLE = 0x3000;
+    static final int FIRST_KEY = TABLE + 10;
+
+    private final ByteBuffer file = ByteBuffer.allocate(0x10000).order(ByteOrder.LITTLE_ENDIAN);
+    private final Map<String, Integer> offsets = new HashMap<>();
+
+    private VmcxWriter() {}
+
+    /** Takes numbers, booleans and text by their paths below {@code configuration}. */
+    static byte[] write(Map<String, Object> settings) {
+        var writer = new VmcxWriter();
+        var file = writer.file;
+        file.putInt(0x01282014).putInt(0).putShort((short) 1).putInt(0x400);
+        file.position(TABLE).putShort((short) 2).putShort((short) 1).putShort((short) 1).putInt(0);
+        settings.forEach((path, value) -> writer.add("configuration/" + path, value));
+        int end = file.position();
+        file.position(LIST).putInt(0x01110001).putInt(1);
+        addObject(file, 2, TABLE, end - TABLE);
+        return Arrays.copyOf(file.array(), end);
+    }
+
+    /** Writes an entry of an object list at the buffer's position. */
+    static void addObject(ByteBuffer file, int type, long offset, int length) {
+        file.put((byte) type).putInt(0).putLong(offset).putInt(length).put((byte) 1);
+    }
+
+    private void add(String path, Object value) {
+        switch (value) {
+            case Integer number -> key(path, 3, bytes(8).putLong(number));
+            case Boolean flag -> key(path, 8, bytes(4).putInt(flag ? 1 : 0));
+            default -> {
+                var text = value.toString().getBytes(UTF_16LE);
+                key(path, 6, bytes(4 + text.length).putInt(text.length).put(text));
+            }
+        }
+    }
+
+    private void key(String path, int type, ByteBuffer value) {
+        int slash = path.lastIndexOf('/');
+        var parent = path.substring(0, Math.max(0, slash));
+        if (slash > 0 && !offsets.containsKey(parent)) {
+            key(parent, 9, bytes(12));
+        }
+        var name = (path.substring(slash + 1) + "\0").getBytes(UTF_8);
+        offsets.put(path, file.position() - TABLE);
+        file.putShort((short) type).putInt(21 + name.length + value.capacity());
+        file.putShort((short) (slash > 0 ? 1 : 0)).putInt(offsets.getOrDefault(parent, 0));
+        file.putLong(0).put((byte) name.length).put(name).put(value.array());
+    }
+
+    private static ByteBuffer bytes(int count) {
+        return ByteBuffer.allocate(count).order(ByteOrder.LITTLE_ENDIAN);
+    }
+}
