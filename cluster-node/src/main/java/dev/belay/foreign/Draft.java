@@ -6,6 +6,7 @@ import dev.belay.model.CardModel;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
 import dev.belay.model.NicSpec;
+
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;

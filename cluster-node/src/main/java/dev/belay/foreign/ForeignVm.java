@@ -3,6 +3,7 @@ package dev.belay.foreign;
 import dev.belay.model.CardModel;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
+
 import java.util.List;
 import java.util.Optional;
 

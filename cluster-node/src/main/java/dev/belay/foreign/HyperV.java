@@ -79,8 +79,8 @@ final class HyperV {
         return root.children().stream()
                 .filter(device -> device.name().startsWith("_"))
                 .sorted(
-                        Comparator.comparing(device ->
-                                entries.getOrDefault(keyword(device.name()), "~")))
+                        Comparator.comparing(
+                                device -> entries.getOrDefault(keyword(device.name()), "~")))
                 .toList();
     }
 

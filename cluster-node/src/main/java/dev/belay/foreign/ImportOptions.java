@@ -1,6 +1,7 @@
 package dev.belay.foreign;
 
 import dev.belay.model.GuestSystem;
+
 import java.util.List;
 import java.util.Optional;
 

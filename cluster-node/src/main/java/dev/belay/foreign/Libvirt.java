@@ -5,6 +5,7 @@ import static dev.belay.foreign.Values.isTrue;
 import static dev.belay.foreign.Values.keyword;
 
 import dev.belay.model.GuestSystem;
+
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -204,7 +205,8 @@ final class Libvirt {
         var source = device.at("source");
         var tags = device.at("vlan").all("tag");
         boolean trunk =
-                tags.size() > 1 || (!tags.isEmpty() && isTrue(device.at("vlan").attribute("trunk")));
+                tags.size() > 1
+                        || (!tags.isEmpty() && isTrue(device.at("vlan").attribute("trunk")));
         var vlans = tags.stream().map(tag -> tag.attribute("id")).collect(Collectors.joining(", "));
         var nic =
                 vm.nic(

@@ -13,6 +13,7 @@ import dev.belay.model.NicSpec;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.spec.SpecReader;
+
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -43,15 +44,22 @@ final class Mapper {
         int disks = SpecReader.MOST_DISKS - internal;
         if (vm.disks().size() > disks) {
             var why = internal == 0 ? "" : ", because Secure Boot and a TPM use one each";
-            throw beyond(vm, vm.disks().size() + " disks", "at most " + disks + why, "Detach disks");
+            throw beyond(
+                    vm, vm.disks().size() + " disks", "at most " + disks + why, "Detach disks");
         }
         if (vm.nics().size() > SpecReader.MOST_NICS) {
             throw beyond(
-                    vm, vm.nics().size() + " NICs", "at most " + SpecReader.MOST_NICS, "Remove NICs");
+                    vm,
+                    vm.nics().size() + " NICs",
+                    "at most " + SpecReader.MOST_NICS,
+                    "Remove NICs");
         }
         if (vm.cpus() < 1 || vm.cpus() > SpecReader.MOST_CPUS) {
             throw beyond(
-                    vm, vm.cpus() + " CPUs", "1 to " + SpecReader.MOST_CPUS, "Change the CPU count");
+                    vm,
+                    vm.cpus() + " CPUs",
+                    "1 to " + SpecReader.MOST_CPUS,
+                    "Change the CPU count");
         }
         if (vm.memoryMiB() < SpecReader.LEAST_MEMORY_MIB
                 || vm.memoryMiB() > SpecReader.MOST_MEMORY_MIB) {
@@ -65,7 +73,8 @@ final class Mapper {
             if (sizeMiB(disk) > Amounts.MOST_DISK_MIB) {
                 throw beyond(
                         vm,
-                        "a disk of %s (%s)".formatted(size(sizeMiB(disk)), Values.shown(disk.id(), 70)),
+                        "a disk of %s (%s)"
+                                .formatted(size(sizeMiB(disk)), Values.shown(disk.id(), 70)),
                         "at most " + size(Amounts.MOST_DISK_MIB),
                         "Shrink or detach the disk");
             }
@@ -139,7 +148,13 @@ final class Mapper {
             var bus = sata ? DiskBus.SATA : DiskBus.VIRTIO;
             disks.add(
                     new DiskSpec(
-                            diskName, DiskKind.MIRRORED, Optional.empty(), "raw", size, false, bus));
+                            diskName,
+                            DiskKind.MIRRORED,
+                            Optional.empty(),
+                            "raw",
+                            size,
+                            false,
+                            bus));
             summary.add(
                     "  %s  %s%s%s"
                             .formatted(

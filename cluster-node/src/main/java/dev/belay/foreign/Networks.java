@@ -5,6 +5,7 @@ import static dev.belay.foreign.Values.quoted;
 
 import dev.belay.model.NicSpec;
 import dev.belay.spec.SpecReader;
+
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -45,7 +46,8 @@ final class Networks {
                 Values.number(parts.length > 1 ? parts[1] : "")
                         .filter(id -> id >= 1 && id <= NicSpec.MAX_VLAN)
                         .map(Long::intValue);
-        if (!SpecReader.BRIDGE.matcher(parts[0]).matches() || (parts.length > 1 && vlan.isEmpty())) {
+        if (!SpecReader.BRIDGE.matcher(parts[0]).matches()
+                || (parts.length > 1 && vlan.isEmpty())) {
             throw new ImportException(
                     "--network %s is invalid.".formatted(quoted(flag)),
                     "Specify [SOURCE=]BRIDGE[:VLAN], with the name of a bridge and a VLAN ID from 1 to %d."
@@ -106,8 +108,10 @@ final class Networks {
         var bridge = bridges.size() == 1 ? bridges.iterator().next() : "BRIDGE";
         return unknown.stream()
                 .limit(8)
-                .map(network -> network.isEmpty() ? bridge : Values.shown(network, 128) + "=" + bridge)
-                .map(flag -> flag.matches("[\\w.:=-]+") ? flag : "'" + flag.replace("'", "'\\''") + "'")
+                .map(network ->
+                        network.isEmpty() ? bridge : Values.shown(network, 128) + "=" + bridge)
+                .map(flag ->
+                        flag.matches("[\\w.:=-]+") ? flag : "'" + flag.replace("'", "'\\''") + "'")
                 .map(flag -> "--network " + flag)
                 .collect(Collectors.joining(" "));
     }

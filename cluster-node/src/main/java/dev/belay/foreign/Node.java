@@ -1,11 +1,13 @@
 package dev.belay.foreign;
 
+import org.jspecify.annotations.Nullable;
+
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import org.jspecify.annotations.Nullable;
+import java.util.function.Function;
 
 /**
  * An XML element or a key of a .vmcx file. Children are looked up in any case and in constant time,
@@ -18,7 +20,7 @@ final class Node {
     /** Longer values are cut. None of them is needed, and many references may lead to one. */
     static final int MAX_VALUE = 4096;
 
-    private final String name;
+    private String name;
     private final Map<String, String> attributes;
     private final List<Node> children = new ArrayList<>();
     private String text = "";
@@ -35,6 +37,15 @@ final class Node {
 
     void add(Node child) {
         children.add(child);
+        index = null;
+    }
+
+    /** Gives each node below this one the name that the function returns for it. */
+    void renameAll(Function<Node, String> naming) {
+        for (var child : children) {
+            child.name = naming.apply(child);
+            child.renameAll(naming);
+        }
         index = null;
     }
 

@@ -6,6 +6,7 @@ import static dev.belay.foreign.Values.isTrue;
 import static dev.belay.foreign.Values.keyword;
 
 import dev.belay.model.GuestSystem;
+
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -14,12 +15,13 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
-/** Reads the default configuration of each VM in an OVF 1 or 2 descriptor. */
+/** Reads the default configuration of each VM in an OVF descriptor. */
 final class Ovf {
     private static final List<String> ITEMS = List.of("Item", "StorageItem", "EthernetPortItem");
     private static final Pattern SPACE = Pattern.compile("\\s");
     private static final Pattern POWER = Pattern.compile("bytes?\\*(2|10)\\^(\\d{1,2})");
-    private static final Pattern RESOURCE = Pattern.compile("(?:ovf:)?/?(disk|file)/(.{1,1024})");
+    private static final Pattern RESOURCE =
+            Pattern.compile("(?:ovf:)?/{0,2}(disk|file)/(.{1,1024})");
 
     /** These are the CIM numbers of operating systems. */
     private static final Pattern WINDOWS = Pattern.compile("58|67|69|7[0-7]|103|105|11[1-6]");
@@ -57,11 +59,20 @@ final class Ovf {
     }
 
     static List<ForeignVm> read(Node envelope) {
+        envelope.renameAll(Ovf::modernName);
         var ovf = new Ovf(envelope);
         ovf.collect(envelope);
         Draft.checkVmCount(ovf.systems.size());
         ovf.systems.sort(Comparator.comparingLong(ovf::startOrder));
         return ovf.systems.stream().map(ovf::vm).toList();
+    }
+
+    /** OVF 0.9 writes {@code <Section xsi:type="ovf:DiskSection_Type">}, for example. */
+    private static String modernName(Node node) {
+        var type = node.attribute("type");
+        return List.of("Section", "Content").contains(node.name()) && type.endsWith("_Type")
+                ? type.substring(type.indexOf(':') + 1).replace("_Type", "")
+                : node.name();
     }
 
     /** Finds the VMs and properties. The XML's depth bounds the calls. */
@@ -84,8 +95,7 @@ final class Ovf {
         var suffix = Values.cut(section.attribute("instance"), 100);
         for (var property : section.all("Property")) {
             if (applies(property)) {
-                var value =
-                        property.all("Value").stream().filter(this::applies).findFirst();
+                var value = property.all("Value").stream().filter(this::applies).findFirst();
                 properties.putIfAbsent(
                         (prefix.isEmpty() ? "" : prefix + ".")
                                 + property.attribute("key")
@@ -112,7 +122,8 @@ final class Ovf {
         var boxHardware = box.at("Hardware");
         vm.name(name(system));
         vm.system(system(system.at("OperatingSystemSection"), box));
-        var firmware = first(setting(hardware, "firmware"), boxHardware.at("Firmware").attribute("type"));
+        var firmware =
+                first(setting(hardware, "firmware"), boxHardware.at("Firmware").attribute("type"));
         vm.firmware(
                 keyword(firmware).startsWith("efi"),
                 isTrue(setting(hardware, "bootOptions.efiSecureBootEnabled"))
@@ -136,7 +147,10 @@ final class Ovf {
     }
 
     private static String name(Node system) {
-        return first(system.text("Name"), system.at("Machine").attribute("name"), system.attribute("id"));
+        return first(
+                system.text("Name"),
+                system.at("Machine").attribute("name"),
+                system.attribute("id"));
     }
 
     /** Returns one of VMware's settings. */
@@ -177,7 +191,7 @@ final class Ovf {
             if (specific && earlier != null) {
                 items.set(earlier, new Item(node, items.get(earlier).general()));
             } else {
-                if (!id.isEmpty()) {
+                if (!specific && !id.isEmpty()) {
                     general.put(id, items.size());
                 }
                 items.add(new Item(node, node));
@@ -190,7 +204,8 @@ final class Ovf {
         var hardware = system.at("VirtualHardwareSection");
         var items = items(hardware);
         var controllers = new HashMap<String, String>();
-        items.forEach(item -> controller(item).ifPresent(c -> controllers.put(item.get("InstanceID"), c)));
+        items.forEach(item ->
+                controller(item).ifPresent(c -> controllers.put(item.get("InstanceID"), c)));
         var bootOrder = new HashMap<String, Long>();
         for (var entry : system.all("BootOrderSection")) {
             bootOrder.putIfAbsent(entry.attribute("instanceId"), (long) bootOrder.size());
@@ -205,7 +220,8 @@ final class Ovf {
             var subtype = keyword(item.get("ResourceSubType"));
             switch (item.get("ResourceType")) {
                 case "3" -> vm.cpus(Values.amount(quantity(item), 1, "CPU count"));
-                case "4" -> vm.memory(quantity(item), unit(first(item.get("AllocationUnits"), "MB")));
+                case "4" ->
+                        vm.memory(quantity(item), unit(first(item.get("AllocationUnits"), "MB")));
                 case "10" -> {
                     var mac = adapters.hasNext() ? adapters.next().attribute("MACAddress") : "";
                     var network = item.get("Connection");
@@ -275,9 +291,9 @@ final class Ovf {
         }
         return switch (word) {
             case "", "byte", "bytes" -> 1;
-            case "kilobytes", "kb" -> 1024;
-            case "megabytes", "mb" -> Values.MIB;
-            case "gigabytes", "gb" -> 1024 * Values.MIB;
+            case "kilobytes", "kb", "byte*1024" -> 1024;
+            case "megabytes", "mb", "byte*1024*1024" -> Values.MIB;
+            case "gigabytes", "gb", "byte*1024*1024*1024" -> 1024 * Values.MIB;
             default -> throw Values.invalid("unit", text);
         };
     }
@@ -296,7 +312,8 @@ final class Ovf {
         var resource = item.get("HostResource");
         if (resource.isEmpty() && !quantity(item).isEmpty()) {
             // Without a resource, the item asks for a new disk of this size.
-            long size = Values.amount(quantity(item), unit(item.get("AllocationUnits")), "disk size");
+            long size =
+                    Values.amount(quantity(item), unit(item.get("AllocationUnits")), "disk size");
             var slot = "disk" + item.get("InstanceID");
             vm.disk(slot, new ForeignVm.Blank(), controller, Optional.of(size), bootOrder);
             return;

@@ -1,6 +1,7 @@
 package dev.belay.foreign;
 
 import dev.belay.model.GuestSystem;
+
 import java.util.Optional;
 import java.util.regex.Pattern;
 

@@ -1,6 +1,7 @@
 package dev.belay.foreign;
 
 import dev.belay.input.Fields;
+
 import java.util.Collection;
 import java.util.Locale;
 import java.util.Optional;
@@ -38,7 +39,9 @@ final class Values {
                         .limit(MAX_LISTED)
                         .map(Values::quoted)
                         .collect(Collectors.joining(", "))
-                + (texts.size() > MAX_LISTED ? " and " + (texts.size() - MAX_LISTED) + " more" : "");
+                + (texts.size() > MAX_LISTED
+                        ? " and " + (texts.size() - MAX_LISTED) + " more"
+                        : "");
     }
 
     /** Returns the start of the text in lowercase, for comparison with keywords. */

@@ -101,7 +101,8 @@ final class Vmx {
                 throw new ImportException(
                         "The VM is encrypted.", "Decrypt it in VMware, and copy it again.");
             }
-            vm.warn("The VM uses VMware's encryption. Decrypt any encrypted disks in VMware first.");
+            vm.warn(
+                    "The VM uses VMware's encryption. Decrypt any encrypted disks in VMware first.");
         }
         if (keyword(get("guestos")).startsWith("arm-")) {
             throw Draft.otherArchitecture(get("guestos"));

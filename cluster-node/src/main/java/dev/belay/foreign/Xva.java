@@ -5,6 +5,7 @@ import static dev.belay.foreign.Values.isTrue;
 import static dev.belay.foreign.Values.keyword;
 
 import dev.belay.model.GuestSystem;
+
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -92,8 +93,8 @@ final class Xva {
                 .map(reference -> require(type, reference.text()))
                 .distinct()
                 .sorted(
-                        Comparator.comparingLong(device ->
-                                Values.number(device.text(field)).orElse(Long.MAX_VALUE)))
+                        Comparator.comparingLong(
+                                device -> Values.number(device.text(field)).orElse(Long.MAX_VALUE)))
                 .toList();
     }
 
@@ -150,7 +151,10 @@ final class Xva {
                 isTrue(fields.text("platform", "viridian"))
                         && !keyword(template).startsWith("other");
         return Systems.named(
-                reported.text("distro"), reported.text("name"), template, viridian ? "windows" : "");
+                reported.text("distro"),
+                reported.text("name"),
+                template,
+                viridian ? "windows" : "");
     }
 
     private void drive(Draft vm, Node vbd) {

@@ -5,20 +5,24 @@ import static dev.belay.foreign.Samples.SMALL;
 import static dev.belay.foreign.Samples.VMX;
 import static dev.belay.foreign.Samples.only;
 import static dev.belay.foreign.Samples.refusal;
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static java.nio.charset.StandardCharsets.UTF_16;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_16;
 
 import dev.belay.foreign.ForeignVm.Nic;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
+
+import org.junit.jupiter.api.Test;
+
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Test;
 
 class DescriptionsTest {
     @Test
@@ -48,7 +52,8 @@ class DescriptionsTest {
     @Test
     void everyFormatExceptHyperVNamesTheSystem() {
         assertThat(List.of(SMALL.ovf(), SMALL.vmx(), SMALL.proxmox(), SMALL.libvirt(), SMALL.xva()))
-                .allSatisfy(content -> assertThat(only(content).system()).contains(GuestSystem.LINUX));
+                .allSatisfy(
+                        content -> assertThat(only(content).system()).contains(GuestSystem.LINUX));
         assertThat(only(SMALL.vmcx()).system()).isEmpty();
     }
 
@@ -79,7 +84,10 @@ class DescriptionsTest {
 
     @Test
     void tooManyElementsOrSettingsAreRefused() {
-        var lines = IntStream.range(0, 20_001).mapToObj(k -> "k" + k + "=1\n").collect(Collectors.joining());
+        var lines =
+                IntStream.range(0, 20_001)
+                        .mapToObj(k -> "k" + k + "=1\n")
+                        .collect(Collectors.joining());
 
         assertThat(refusal("<domain>" + "<a/>".repeat(200_000))).contains("200000 elements");
         assertThat(refusal(VMX + lines)).contains("20000 settings");
@@ -93,7 +101,13 @@ class DescriptionsTest {
     @Test
     void aTruncatedFileIsRefused() {
         for (var content :
-                List.of(SMALL.ovf(), SMALL.vmx(), SMALL.vmcx(), SMALL.hyperVXml(), SMALL.libvirt(), SMALL.xva())) {
+                List.of(
+                        SMALL.ovf(),
+                        SMALL.vmx(),
+                        SMALL.vmcx(),
+                        SMALL.hyperVXml(),
+                        SMALL.libvirt(),
+                        SMALL.xva())) {
             assertThat(refusal(Arrays.copyOf(content, content.length - 20))).contains("truncated");
         }
     }
@@ -108,7 +122,8 @@ class DescriptionsTest {
 
     @Test
     void aDeclaredEncodingIsUsed() {
-        var xml = "<?xml version='1.0' encoding='ISO-8859-1'?>" + LIBVIRT.replace("ledger<", "café<");
+        var xml =
+                "<?xml version='1.0' encoding='ISO-8859-1'?>" + LIBVIRT.replace("ledger<", "café<");
 
         assertThat(only(xml.getBytes(ISO_8859_1)).name()).contains("café");
         assertThat(refusal(xml.replace("ISO-8859-1", "runes"))).contains("encoding 'runes'");

@@ -6,15 +6,18 @@ import static dev.belay.foreign.Samples.hyperV;
 import static dev.belay.foreign.Samples.only;
 import static dev.belay.foreign.Samples.refusal;
 import static dev.belay.foreign.Samples.warnings;
+
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.foreign.ForeignVm.Disk;
 import dev.belay.model.Firmware;
+
+import org.junit.jupiter.api.Test;
+
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Map;
 import java.util.Optional;
-import org.junit.jupiter.api.Test;
 
 class HyperVTest {
     private final ForeignVm vm = only(VmcxWriter.write(hyperV()));
@@ -34,7 +37,9 @@ class HyperVTest {
 
     @Test
     void controllersFollowTheManifestAndDrivesTheirNumbers() {
-        assertThat(vm.disks()).extracting(Disk::id).containsExactly("scsi0:2", "scsi0:10", "scsi1:0");
+        assertThat(vm.disks())
+                .extracting(Disk::id)
+                .containsExactly("scsi0:2", "scsi0:10", "scsi1:0");
         assertThat(vm.disks().getFirst().origin())
                 .isEqualTo(new ForeignVm.File("C:\\VMs\\system_1.avhdx", Optional.empty(), false));
     }
@@ -68,8 +73,10 @@ class HyperVTest {
         file.put(old).put(newer, VmcxWriter.TABLE, length);
         addObjects(file, 1, 2, old.length, length);
 
-        assertThat(only(file.putShort(old.length + 4, (short) 2).array()).memoryMiB()).isEqualTo(999);
-        assertThat(only(file.putShort(old.length + 4, (short) 0).array()).memoryMiB()).isEqualTo(768);
+        assertThat(only(file.putShort(old.length + 4, (short) 2).array()).memoryMiB())
+                .isEqualTo(999);
+        assertThat(only(file.putShort(old.length + 4, (short) 0).array()).memoryMiB())
+                .isEqualTo(768);
     }
 
     @Test
@@ -92,12 +99,14 @@ class HyperVTest {
     void aKeyThatIsItsOwnParentIsRefused() {
         var file = small().putShort(VmcxWriter.FIRST_KEY + 6, (short) 1);
 
-        assertThat(refusal(file.putInt(VmcxWriter.FIRST_KEY + 8, 10).array())).contains("not connected");
+        assertThat(refusal(file.putInt(VmcxWriter.FIRST_KEY + 8, 10).array()))
+                .contains("not connected");
     }
 
     @Test
     void hugeCountsAndOffsetsAreRefused() {
-        assertThat(refusal(small().putInt(VmcxWriter.LIST + 4, -1).array())).contains("out of bounds");
+        assertThat(refusal(small().putInt(VmcxWriter.LIST + 4, -1).array()))
+                .contains("out of bounds");
         assertThat(refusal(small().putLong(VmcxWriter.LIST + 13, Long.MAX_VALUE).array()))
                 .contains("out of bounds");
     }

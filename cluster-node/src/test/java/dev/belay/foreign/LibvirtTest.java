@@ -5,6 +5,7 @@ import static dev.belay.foreign.Samples.UUID;
 import static dev.belay.foreign.Samples.only;
 import static dev.belay.foreign.Samples.refusal;
 import static dev.belay.foreign.Samples.warnings;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
@@ -13,8 +14,10 @@ import dev.belay.foreign.ForeignVm.Nic;
 import dev.belay.foreign.ForeignVm.Volume;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
-import java.util.Optional;
+
 import org.junit.jupiter.api.Test;
+
+import java.util.Optional;
 
 class LibvirtTest {
     private final ForeignVm vm = only(LIBVIRT);
@@ -41,8 +44,14 @@ class LibvirtTest {
         assertThat(vm.disks())
                 .extracting(Disk::id, Disk::origin, Disk::controller)
                 .containsExactly(
-                        tuple("vda", new ForeignVm.File("/vms/ledger.img", Optional.of("qcow2"), false), "virtio"),
-                        tuple("sda", new ForeignVm.File("/dev/vg/data", Optional.of("raw"), false), "virtio-scsi"),
+                        tuple(
+                                "vda",
+                                new ForeignVm.File("/vms/ledger.img", Optional.of("qcow2"), false),
+                                "virtio"),
+                        tuple(
+                                "sda",
+                                new ForeignVm.File("/dev/vg/data", Optional.of("raw"), false),
+                                "virtio-scsi"),
                         tuple("hda", new Volume("fast/logs"), "IDE"),
                         tuple("sdb", new Volume("rbd:vms/cache"), "SATA"));
     }
@@ -65,7 +74,8 @@ class LibvirtTest {
 
     @Test
     void warningsSayWhatIsLeftBehind() {
-        assertThat(warnings(vm)).contains("USB", "network device", "'tools.iso'", "sda may be shared");
+        assertThat(warnings(vm))
+                .contains("USB", "network device", "'tools.iso'", "sda may be shared");
     }
 
     @Test

@@ -7,9 +7,11 @@ import static dev.belay.foreign.Samples.UUID;
 import static dev.belay.foreign.Samples.VMX;
 import static dev.belay.foreign.Samples.only;
 import static dev.belay.foreign.Samples.refusal;
-import static java.nio.charset.StandardCharsets.UTF_8;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.belay.foreign.ForeignVm.Disk;
 import dev.belay.input.Addresses;
@@ -22,12 +24,14 @@ import dev.belay.model.Hardware;
 import dev.belay.model.Level;
 import dev.belay.model.NicSpec;
 import dev.belay.model.VmName;
+
+import org.junit.jupiter.api.Test;
+
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Test;
 
 class MappingTest {
     private static final Set<String> BRIDGES = Set.of("br0", "br1");
@@ -66,7 +70,9 @@ class MappingTest {
                         disk("disk1", 1536, DiskBus.SATA),
                         disk("disk2", 512, DiskBus.VIRTIO),
                         disk("disk3", 2 << 20, DiskBus.VIRTIO));
-        assertThat(mapping.disks()).extracting(Disk::id).containsExactly("sata1", "scsi2", "scsi10");
+        assertThat(mapping.disks())
+                .extracting(Disk::id)
+                .containsExactly("sata1", "scsi2", "scsi10");
     }
 
     private static DiskSpec disk(String name, int sizeMiB, DiskBus bus) {
@@ -75,7 +81,10 @@ class MappingTest {
 
     @Test
     void aVmWithoutATpmSaysSoAndAUuidOfZerosIsDropped() {
-        assertThat(map(LINUX + "smbios1: uuid=00000000-0000-0000-0000-000000000000").spec().hardware())
+        assertThat(
+                        map(LINUX + "smbios1: uuid=00000000-0000-0000-0000-000000000000")
+                                .spec()
+                                .hardware())
                 .isEqualTo(Hardware.LEGACY.withTpm(Optional.of(false)));
     }
 
@@ -133,12 +142,15 @@ class MappingTest {
         var sixteen = LINUX + lines(16, "virtio#: a:b#");
 
         assertThat(map(sixteen).disks()).hasSize(16);
-        assertThat(refusal(() -> map(sixteen + "tpmstate0: a:t"))).contains("16 disks", "at most 15");
+        assertThat(refusal(() -> map(sixteen + "tpmstate0: a:t")))
+                .contains("16 disks", "at most 15");
     }
 
     @Test
     void aVmBeyondALimitIsRefusedBeforeFlagsAreRequested() {
-        assertThat(refusal(() -> map(lines(5, "net#: e1000")))).contains("5 NICs").doesNotContain("--");
+        assertThat(refusal(() -> map(lines(5, "net#: e1000"))))
+                .contains("5 NICs")
+                .doesNotContain("--");
         assertThat(refusal(() -> map("cores: 65"))).contains("65 CPUs");
         assertThat(refusal(() -> map("memory: 15"))).contains("15 MiB");
         assertThat(refusal(() -> map("memory: 4294967808"))).contains("4 TiB");
@@ -154,12 +166,14 @@ class MappingTest {
 
     @Test
     void flagsOverrideTheNameAndTheSystem() {
-        var options = new ImportOptions(Optional.of("new"), Optional.of(GuestSystem.WINDOWS), List.of());
+        var options =
+                new ImportOptions(Optional.of("new"), Optional.of(GuestSystem.WINDOWS), List.of());
         var spec = Mapping.of(only(LINUX), options, BRIDGES).spec();
 
         assertThat(spec.name().value()).isEqualTo("new");
         assertThat(spec.system()).isEqualTo(GuestSystem.WINDOWS);
-        assertThat(refusal(() -> Mapping.of(only(LINUX), named("?"), BRIDGES))).contains("--name '?'");
+        assertThat(refusal(() -> Mapping.of(only(LINUX), named("?"), BRIDGES)))
+                .contains("--name '?'");
     }
 
     @Test
@@ -211,12 +225,16 @@ class MappingTest {
     @Test
     void missingMulticastAndRepeatedMacAddressesAreReplaced() {
         var name = new VmName("web");
-        var nics = "net0: e1000\nnet1: e1000=01:00:5e:00:00:01\nnet2: e1000=02:00:00:00:00:01\nnet3: e1000=02:00:00:00:00:01";
+        var nics =
+                "net0: e1000\nnet1: e1000=01:00:5e:00:00:01\nnet2: e1000=02:00:00:00:00:01\nnet3: e1000=02:00:00:00:00:01";
 
         assertThat(map(LINUX + nics, "br0").spec().nics())
                 .extracting(NicSpec::mac)
                 .containsExactly(
-                        Addresses.mac(name, 0), Addresses.mac(name, 1), "02:00:00:00:00:01", Addresses.mac(name, 3));
+                        Addresses.mac(name, 0),
+                        Addresses.mac(name, 1),
+                        "02:00:00:00:00:01",
+                        Addresses.mac(name, 3));
     }
 
     @Test

@@ -6,9 +6,11 @@ import static dev.belay.foreign.Samples.PROXMOX;
 import static dev.belay.foreign.Samples.VMX;
 import static dev.belay.foreign.Samples.hyperV;
 import static dev.belay.foreign.Samples.xva;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
 import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.foreign.ForeignVm.Blank;
 import dev.belay.foreign.ForeignVm.Disk;
@@ -18,6 +20,11 @@ import dev.belay.input.PlainText;
 import dev.belay.model.GuestSystem;
 import dev.belay.model.NicSpec;
 import dev.belay.spec.SpecReader;
+
+import org.junit.jupiter.api.Named;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -26,9 +33,6 @@ import java.util.Random;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Named;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
 
 /** Damages descriptions at random. Set {@code -Dfuzz.rounds} and {@code -Dfuzz.seed} for more. */
 class MutationTest {
@@ -39,9 +43,25 @@ class MutationTest {
     private static final Pattern WORD = Pattern.compile("[\\w.-]+");
     private static final List<String> WORDS =
             List.of(
-                    "", "0", "-1", "17", "4095", "2147483648", "999999999999999999",
-                    "99999999999999999999", "true", "=", "|", "|1B", "${}", "%s", "&#x9b;",
-                    "&#10;", "../x", "\u001b[2J", "x".repeat(5000));
+                    "",
+                    "0",
+                    "-1",
+                    "17",
+                    "4095",
+                    "2147483648",
+                    "999999999999999999",
+                    "99999999999999999999",
+                    "true",
+                    "=",
+                    "|",
+                    "|1B",
+                    "${}",
+                    "%s",
+                    "&#x9b;",
+                    "&#10;",
+                    "../x",
+                    "\u001b[2J",
+                    "x".repeat(5000));
 
     static Stream<Named<byte[]>> descriptions() {
         return Stream.of(
@@ -85,7 +105,8 @@ class MutationTest {
     private static void check(Mapping mapping) {
         var spec = mapping.spec();
         assertThat(spec.cpus()).isBetween(1, SpecReader.MOST_CPUS);
-        assertThat(spec.memoryMiB()).isBetween(SpecReader.LEAST_MEMORY_MIB, SpecReader.MOST_MEMORY_MIB);
+        assertThat(spec.memoryMiB())
+                .isBetween(SpecReader.LEAST_MEMORY_MIB, SpecReader.MOST_MEMORY_MIB);
         assertThat(spec.disks())
                 .hasSameSizeAs(mapping.disks())
                 .hasSizeLessThanOrEqualTo(SpecReader.MOST_DISKS)
@@ -151,9 +172,13 @@ class MutationTest {
             int end = Math.max(text.indexOf("\n", word.start()) + 1, word.end());
             switch (random.nextInt(6)) {
                 case 0 -> text.delete(start, end);
-                case 1 -> text.insert(start, text.substring(start, end).repeat(1 + random.nextInt(20)));
+                case 1 ->
+                        text.insert(
+                                start, text.substring(start, end).repeat(1 + random.nextInt(20)));
                 case 2 -> text.replace(word.start(), word.end(), other);
-                default -> text.replace(word.start(), word.end(), WORDS.get(random.nextInt(WORDS.size())));
+                default ->
+                        text.replace(
+                                word.start(), word.end(), WORDS.get(random.nextInt(WORDS.size())));
             }
         }
         return text.toString().getBytes(charset);

@@ -5,9 +5,11 @@ import static dev.belay.foreign.Samples.OVF;
 import static dev.belay.foreign.Samples.UUID;
 import static dev.belay.foreign.Samples.refusal;
 import static dev.belay.foreign.Samples.warnings;
-import static java.nio.charset.StandardCharsets.UTF_8;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.belay.foreign.ForeignVm.Blank;
 import dev.belay.foreign.ForeignVm.Disk;
@@ -15,9 +17,11 @@ import dev.belay.foreign.ForeignVm.Nic;
 import dev.belay.model.CardModel;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
+
+import org.junit.jupiter.api.Test;
+
 import java.util.List;
 import java.util.Optional;
-import org.junit.jupiter.api.Test;
 
 class OvfTest {
     private final List<ForeignVm> vms = Descriptions.read(OVF.getBytes(UTF_8));
@@ -26,7 +30,9 @@ class OvfTest {
 
     @Test
     void severalVmsComeInTheirStartOrder() {
-        assertThat(vms).extracting(vm -> vm.name().orElseThrow()).containsExactly("Database", "app");
+        assertThat(vms)
+                .extracting(vm -> vm.name().orElseThrow())
+                .containsExactly("Database", "app");
         assertThat(warnings(app)).contains("starts after 'Database'");
     }
 
@@ -50,7 +56,12 @@ class OvfTest {
         assertThat(database.disks())
                 .containsExactly(
                         new Disk("db", file, "PVSCSI", false, Optional.of(3 * GIB)),
-                        new Disk("spool_1", new Blank(), "PVSCSI", false, Optional.of(5_000_000_000L)));
+                        new Disk(
+                                "spool_1",
+                                new Blank(),
+                                "PVSCSI",
+                                false,
+                                Optional.of(5_000_000_000L)));
     }
 
     @Test
@@ -58,7 +69,8 @@ class OvfTest {
         assertThat(database.system()).contains(GuestSystem.WINDOWS);
         assertThat(database.firmware()).isEqualTo(Firmware.UEFI_SECURE);
         assertThat(database.tpm()).isTrue();
-        assertThat(warnings(database)).contains("'seed.iso'", "PCI", "--network SOURCE=BRIDGE:VLAN");
+        assertThat(warnings(database))
+                .contains("'seed.iso'", "PCI", "--network SOURCE=BRIDGE:VLAN");
     }
 
     @Test
@@ -74,16 +86,30 @@ class OvfTest {
     }
 
     @Test
+    void theTypedElementsOfOlderVersionsAreRead() {
+        var older =
+                OVF.replaceAll("<(\\w+Section)", "<Section xsi:type='ovf:$1_Type'")
+                        .replaceAll("</\\w+Section>", "</Section>")
+                        .replaceAll(
+                                "<(VirtualSystem(Collection)?) ", "<Content xsi:type='$1_Type' ")
+                        .replaceAll("</VirtualSystem(Collection)?>", "</Content>");
+
+        assertThat(Descriptions.read(older.getBytes(UTF_8))).isEqualTo(vms);
+    }
+
+    @Test
     void aDiskThatCannotBeReadInFullIsRefused() {
         assertThat(refusal(OVF.replace("fileRef=\"f2\"", "fileRef=\"f9\""))).contains("file 'f9'");
         assertThat(refusal(OVF.replace("/disk/app", "/disk/lost"))).contains("disk 'lost'");
         assertThat(refusal(OVF.replace("\"app.img\"", "\"a\" chunkSize=\"9\""))).contains("chunks");
-        assertThat(refusal(OVF.replace("capacity=\"4096\"", "parentRef=\"db\""))).contains("changes");
+        assertThat(refusal(OVF.replace("capacity=\"4096\"", "parentRef=\"db\"")))
+                .contains("changes");
     }
 
     @Test
     void invalidSizesAreRefused() {
-        assertThat(refusal(OVF.replace("${db.spool}", "${other}"))).contains("disk size", "${other}");
+        assertThat(refusal(OVF.replace("${db.spool}", "${other}")))
+                .contains("disk size", "${other}");
         assertThat(refusal(OVF.replace("10^9", "10^99"))).contains("unit", "10^99");
         assertThat(refusal(OVF.replace("10^9", "2^62"))).contains("disk size");
     }
@@ -91,6 +117,7 @@ class OvfTest {
     @Test
     void theNumberOfVmsIsLimited() {
         assertThat(refusal("<Envelope/>")).contains("no VM");
-        assertThat(refusal("<Envelope>" + "<VirtualSystem/>".repeat(51) + "</Envelope>")).contains("50 VMs");
+        assertThat(refusal("<Envelope>" + "<VirtualSystem/>".repeat(51) + "</Envelope>"))
+                .contains("50 VMs");
     }
 }

@@ -6,6 +6,7 @@ import static dev.belay.foreign.Samples.UUID;
 import static dev.belay.foreign.Samples.only;
 import static dev.belay.foreign.Samples.refusal;
 import static dev.belay.foreign.Samples.warnings;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
@@ -14,8 +15,10 @@ import dev.belay.foreign.ForeignVm.Nic;
 import dev.belay.foreign.ForeignVm.Volume;
 import dev.belay.model.CardModel;
 import dev.belay.model.Firmware;
-import java.util.Optional;
+
 import org.junit.jupiter.api.Test;
+
+import java.util.Optional;
 
 class ProxmoxTest {
     private final ForeignVm vm = only(PROXMOX);
@@ -46,7 +49,11 @@ class ProxmoxTest {
         var device = new ForeignVm.File("/dev/disk/by-id/wwn-7", Optional.of("raw"), false);
 
         assertThat(vm.disks())
-                .extracting(Disk::id, Disk::origin, Disk::virtio, disk -> disk.sizeBytes().orElseThrow())
+                .extracting(
+                        Disk::id,
+                        Disk::origin,
+                        Disk::virtio,
+                        disk -> disk.sizeBytes().orElseThrow())
                 .containsExactly(
                         tuple("sata1", new Volume("tank:vm-7-disk-1"), false, 3 * GIB / 2),
                         tuple("scsi2", new Volume("tank:vm-7-disk-0"), true, GIB / 2),

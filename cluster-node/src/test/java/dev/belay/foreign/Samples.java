@@ -1,8 +1,10 @@
 package dev.belay.foreign;
 
 import static dev.belay.foreign.ForeignFiles.object;
-import static java.nio.charset.StandardCharsets.UTF_8;
+
 import static org.assertj.core.api.Assertions.assertThat;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.util.HashMap;
 import java.util.List;
@@ -280,7 +282,10 @@ final class Samples {
                 List.of(
                         object("VM", "Ref:0", Map.of("is_a_snapshot", true, "is_a_template", true)),
                         object("VM", "Ref:1", vm),
-                        object("VM_guest_metrics", "Ref:2", Map.of("os_version", Map.of("distro", "ubuntu"))),
+                        object(
+                                "VM_guest_metrics",
+                                "Ref:2",
+                                Map.of("os_version", Map.of("distro", "ubuntu"))),
                         vbd("Ref:10", "Disk", 10, false, "Ref:20"),
                         vbd("Ref:11", "Disk", 2, false, "Ref:21"),
                         vbd("Ref:12", "CD", 3, true, "Ref:22"),
@@ -291,7 +296,16 @@ final class Samples {
                         object("VDI", "Ref:22", Map.of("name_label", "guest-tools.iso")),
                         object("VDI", "Ref:23", Map.of("virtual_size", 3 * GIB)),
                         object("VDI", "../Ref:24", Map.of("virtual_size", GIB)),
-                        object("VIF", "Ref:30", Map.of("device", 0, "MAC", "6a:00:00:00:00:01", "network", "Ref:32")),
+                        object(
+                                "VIF",
+                                "Ref:30",
+                                Map.of(
+                                        "device",
+                                        0,
+                                        "MAC",
+                                        "6a:00:00:00:00:01",
+                                        "network",
+                                        "Ref:32")),
                         object("VIF", "Ref:31", Map.of("device", 1, "network", "OpaqueRef:NULL")),
                         object("network", "Ref:32", Map.of("name_label", "Pool network 0"))));
     }

@@ -5,17 +5,21 @@ import static dev.belay.foreign.Samples.VMX;
 import static dev.belay.foreign.Samples.only;
 import static dev.belay.foreign.Samples.refusal;
 import static dev.belay.foreign.Samples.warnings;
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.belay.foreign.ForeignVm.Disk;
 import dev.belay.foreign.ForeignVm.Nic;
 import dev.belay.model.CardModel;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
-import java.util.Optional;
+
 import org.junit.jupiter.api.Test;
+
+import java.util.Optional;
 
 class VmxTest {
     private final ForeignVm vm = only(VMX);
@@ -43,7 +47,9 @@ class VmxTest {
         assertThat(vm.disks())
                 .extracting(Disk::id, Disk::controller)
                 .containsExactly(
-                        tuple("nvme0:0", "NVMe"), tuple("scsi0:2", "LSI SAS"), tuple("scsi0:10", "LSI SAS"));
+                        tuple("nvme0:0", "NVMe"),
+                        tuple("scsi0:2", "LSI SAS"),
+                        tuple("scsi0:10", "LSI SAS"));
         assertThat(vm.disks().getFirst().origin())
                 .isEqualTo(new ForeignVm.File("system.vmdk", Optional.of("vmdk"), false));
     }
@@ -67,7 +73,8 @@ class VmxTest {
 
     @Test
     void anEncryptedVmIsRefused() {
-        assertThat(refusal("displayName = \"a\"\nencryption.data = \"AAAA\"\n")).contains("Decrypt");
+        assertThat(refusal("displayName = \"a\"\nencryption.data = \"AAAA\"\n"))
+                .contains("Decrypt");
     }
 
     @Test

@@ -6,6 +6,7 @@ import static dev.belay.foreign.Samples.only;
 import static dev.belay.foreign.Samples.refusal;
 import static dev.belay.foreign.Samples.warnings;
 import static dev.belay.foreign.Samples.xva;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
@@ -14,10 +15,12 @@ import dev.belay.foreign.ForeignVm.Disk;
 import dev.belay.foreign.ForeignVm.Nic;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
+
+import org.junit.jupiter.api.Test;
+
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import org.junit.jupiter.api.Test;
 
 class XvaTest {
     private final ForeignVm vm = only(xva(Map.of()));
@@ -61,7 +64,8 @@ class XvaTest {
         var generic = Map.of("base_template_name", "Other install media");
 
         assertThat(vm.system()).contains(GuestSystem.WINDOWS);
-        assertThat(only(xva(Map.of("guest_metrics", "Ref:2"))).system()).contains(GuestSystem.LINUX);
+        assertThat(only(xva(Map.of("guest_metrics", "Ref:2"))).system())
+                .contains(GuestSystem.LINUX);
         assertThat(only(xva(Map.of("other_config", generic))).system()).isEmpty();
     }
 
