@@ -13,6 +13,7 @@ import java.util.regex.Pattern;
 public final class Descriptions {
     public static final int MAX_BYTES = 4 * 1024 * 1024;
 
+    private static final int MAX_LINES = 20_000;
     private static final Pattern ENCODING =
             Pattern.compile(
                     "(?im)^(?:<\\?xml[^>]{0,80}?\\s|\\.)encoding[ \\t]{0,9}=[ \\t]{0,9}[\"']([^\"'\\n]{1,40})");
@@ -40,6 +41,11 @@ public final class Descriptions {
         }
         // A disk image or an archive may contain lines that look like settings.
         if (text.indexOf('\0') < 0) {
+            if (text.lines().skip(MAX_LINES).findAny().isPresent()) {
+                throw unknown(
+                        "The file has more than %d lines, too many for a VM description."
+                                .formatted(MAX_LINES));
+            }
             if (Vmx.matches(text)) {
                 return List.of(Vmx.read(text, charset));
             }

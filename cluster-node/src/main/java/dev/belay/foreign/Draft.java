@@ -18,7 +18,6 @@ import java.util.Set;
 /** Collects what a reader finds, and applies the limits that all formats share. */
 final class Draft {
     static final int MAX_VMS = 50;
-    static final int MAX_SETTINGS = 20_000;
 
     /** This limit only bounds the work. {@link Mapping} applies the real ones. */
     private static final int MAX_DEVICES = 256;
@@ -49,14 +48,6 @@ final class Draft {
             throw new ImportException(
                     "The description contains more than %d VMs.".formatted(MAX_VMS),
                     "Export fewer VMs at a time.");
-        }
-    }
-
-    static void checkSettingCount(int count) {
-        if (count > MAX_SETTINGS) {
-            throw new ImportException(
-                    "The description has more than %d settings.".formatted(MAX_SETTINGS),
-                    Values.CORRECT_IT);
         }
     }
 

@@ -32,6 +32,8 @@ public record ForeignVm(
     }
 
     /**
+     * A disk of the guest.
+     *
      * @param id names the disk in {@code --disk ID=PATH}, such as {@code scsi0}; unique in the VM
      * @param controller the source's controller, such as {@code LSI SAS}
      * @param virtio whether the guest already has virtio storage drivers
@@ -64,6 +66,8 @@ public record ForeignVm(
     public record Blank() implements Origin {}
 
     /**
+     * A NIC of the guest.
+     *
      * @param network the source's network, switch or bridge; empty text if it names none
      * @param model the Belay model for which the guest is most likely to have a driver
      * @param sourceModel the source's model, such as {@code vmxnet3}

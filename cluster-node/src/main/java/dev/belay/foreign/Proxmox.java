@@ -56,7 +56,6 @@ final class Proxmox {
             var key = KEY.matcher(line);
             if (key.lookingAt()) {
                 conf.settings.put(key.group(1), line.substring(key.end()).strip());
-                Draft.checkSettingCount(conf.settings.size());
             } else if (!line.isEmpty() && !line.startsWith("#")) {
                 throw Draft.badLine(number, line);
             }

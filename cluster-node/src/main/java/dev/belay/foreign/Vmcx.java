@@ -44,7 +44,7 @@ final class Vmcx {
     private final Map<Integer, Table> tables = new TreeMap<>();
     private final Map<Long, Key> keys = new LinkedHashMap<>();
 
-    /** Parts of a sound file do not overlap, so together they fit into it. This bounds the work. */
+    /** Parts of a valid file do not overlap, so together they fit into it. This bounds the work. */
     private long unclaimed;
 
     private record Table(int sequence, ByteBuffer bytes) {}

@@ -62,7 +62,6 @@ final class Vmx {
         }
         value = value.substring(quoted ? 1 : 0, end < 0 ? value.length() : end).strip();
         settings.put(keyword(line.substring(0, equals).strip()), unescaped(value, charset));
-        Draft.checkSettingCount(settings.size());
     }
 
     /** An escape such as {@code |22} is one byte, and several may form one character. */

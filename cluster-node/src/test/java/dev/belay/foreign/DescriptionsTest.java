@@ -21,8 +21,6 @@ import org.junit.jupiter.api.Test;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 
 class DescriptionsTest {
     @Test
@@ -83,14 +81,9 @@ class DescriptionsTest {
     }
 
     @Test
-    void tooManyElementsOrSettingsAreRefused() {
-        var lines =
-                IntStream.range(0, 20_001)
-                        .mapToObj(k -> "k" + k + "=1\n")
-                        .collect(Collectors.joining());
-
+    void tooManyElementsOrLinesAreRefused() {
         assertThat(refusal("<domain>" + "<a/>".repeat(200_000))).contains("200000 elements");
-        assertThat(refusal(VMX + lines)).contains("20000 settings");
+        assertThat(refusal(VMX + "\n".repeat(20_000))).contains("20000 lines");
     }
 
     @Test

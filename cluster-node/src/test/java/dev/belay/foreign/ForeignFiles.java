@@ -259,7 +259,7 @@ public record ForeignFiles(
                 new TreeMap<Object, Object>(members)
                         .forEach((key, member) ->
                                 text.append(
-                                        "<member><name>%s</name>%s</member>"
+                                        "<member><name>%s</name>%s</member>\n"
                                                 .formatted(key, rpc(member))));
                 text.append("</struct>");
             }

@@ -19,6 +19,7 @@ import java.nio.ByteOrder;
 import java.util.Map;
 import java.util.Optional;
 
+@SuppressWarnings("ByteBufferBackingArray") // Every buffer here covers a whole array.
 class HyperVTest {
     private final ForeignVm vm = only(VmcxWriter.write(hyperV()));
 

@@ -10,6 +10,7 @@ import java.util.HashMap;
 import java.util.Map;
 
 /** Writes a .vmcx file with one key table and without checksums. */
+@SuppressWarnings("ByteBufferBackingArray") // Every buffer here covers a whole array.
 final class VmcxWriter {
     static final int LIST = 0x2000;
     static final int TABLE = 0x3000;
