@@ -29,8 +29,8 @@
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
-// Adding the PID gives each process its own user without any bookkeeping. These users never own a file, so an ID can be
-// reused. Their common group owns the taps. TunnelFirewall and ConfinementSettings repeat these numbers.
+// Adding the PID gives each process its own user without any bookkeeping. Landlock hides the files that they own from
+// each other, so an ID can be reused. Their common group owns the taps. TunnelFirewall and ConfinementSettings repeat these numbers.
 enum { FIRST_USER = 0x70000000, GROUP = FIRST_USER };
 
 static bool failed(const char *what) {
@@ -74,6 +74,8 @@ static bool drop_privileges(void) {
 enum {
     READ = LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_READ_DIR,
     RUN = READ | LANDLOCK_ACCESS_FS_EXECUTE,
+    // No links or special files, which could mislead the node when it reads the directory.
+    PLAIN_FILES = READ | LANDLOCK_ACCESS_FS_WRITE_FILE | LANDLOCK_ACCESS_FS_MAKE_REG | LANDLOCK_ACCESS_FS_REMOVE_FILE,
     // All rights of Landlock's first version. The seccomp filter covers truncate(), which that lacks.
     ALL = 2 * LANDLOCK_ACCESS_FS_MAKE_SYM - 1,
 };
@@ -153,6 +155,9 @@ static int filter_system_calls(void) {
         ON(seccomp, DENY_FLAG(1, SECCOMP_FILTER_FLAG_NEW_LISTENER)),
         // QEMU unlinks a socket before it binds it, and tolerates only this error.
         ON(unlink, DENY(ENOENT)),
+        // swtpm fails unless it can change the mode of its socket and state file, which root owns. These do nothing.
+        ON(chmod, DENY(0)),
+        ON(fchmod, DENY(0)),
         ON(truncate, DENY(EACCES)),
         // No process may outlive the watchdog. The C library falls back from clone3 to clone.
         ON(clone, LOAD(args[0]), JUMP(BPF_JSET, CLONE_THREAD, 1, 0), DENY(EPERM), ALLOW),
@@ -202,16 +207,17 @@ static bool hand_over(int broker, int listener) {
     return !error || failed("attach the broker");
 }
 
-const char *confine(const char *grants, const char *program) {
+const char *confine(const char *grants, const char *program, bool keeps_directory) {
     static char path[PATH_MAX];
     if (!has_capabilities()) return NULL;
     snprintf(path, sizeof path, "%s", program);
     int directory = open(dirname(path), O_PATH | O_DIRECTORY);
     int rules = file_rules(program, directory);
     if (rules < 0) return NULL;
+    if (keeps_directory) allow(rules, AT_FDCWD, ".", PLAIN_FILES);
     int broker = start_broker(grants);
     if (broker < 0) return failed("start the broker"), NULL;
-    if (chdir("/") != 0 || !drop_privileges()) return NULL;
+    if ((!keeps_directory && chdir("/") != 0) || !drop_privileges()) return NULL;
     if (syscall(SYS_landlock_restrict_self, rules, 0) != 0) return failed("apply the Landlock rules"), NULL;
     int listener = filter_system_calls();
     if (listener < 0) return failed("install the seccomp filter"), NULL;

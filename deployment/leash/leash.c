@@ -45,14 +45,15 @@ enum { CLIENTS = 16, LINE = 128, MOST_FILES = 1024 };
 
 static const char usage[] =
     "usage: belay-leash --socket PATH --status PATH --deadline BOOTTIME_NS [--kill-budget MS] [--log PATH]\n"
-    "                   [--lifeline ADDRESS:PORT] [--also-kill-group] [--confine GRANTS] -- PROGRAM [ARGUMENT...]\n"
+    "                   [--lifeline ADDRESS:PORT] [--also-kill-group] [--confine GRANTS] [--directory PATH]\n"
+    "                   -- PROGRAM [ARGUMENT...]\n"
     "       belay-leash --confine GRANTS -- PROGRAM [ARGUMENT...]     (in the foreground, without a deadline)\n"
     "       belay-leash --tell SOCKET COMMAND...     (status, extend NS, wake NS, pause, pausable,\n"
     "                                                 killable, hurry, arm NS, disarm, kill, expire)\n"
     "       belay-leash --now                        (prints CLOCK_BOOTTIME in ns)\n";
 
 // What the command line asked for.
-static const char *socket_path, *status_path, *log_path = "/dev/null", *lifeline_address, *grants_path;
+static const char *socket_path, *status_path, *log_path = "/dev/null", *lifeline_address, *child_directory, *grants_path;
 static int64_t kill_budget = 100 * 1000000LL;
 static bool kill_group;
 
@@ -227,7 +228,11 @@ static void become_child(pid_t leash, int report, char **program) {
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     for (int s = 1; s < 32; s++) signal(s, SIG_DFL);
-    const char *path = grants_path ? confine(grants_path, program[0]) : program[0];
+    if (child_directory && chdir(child_directory) != 0) {
+        report_error(report, errno);
+        _exit(127);
+    }
+    const char *path = grants_path ? confine(grants_path, program[0], child_directory != NULL) : program[0];
     prctl(PR_SET_PDEATHSIG, SIGKILL); // only now: changing the user clears it
     if (getppid() != leash) _exit(127); // the leash died before the line above could matter
     if (path) execvp(path, program);
@@ -565,7 +570,7 @@ static int start(char **program) {
 }
 
 static int run_confined(char **program) {
-    const char *path = confine(grants_path, program[0]);
+    const char *path = confine(grants_path, program[0], false);
     if (!path) return 1;
     execvp(path, program);
     fail("cannot run %s as an unprivileged user: %s", program[0], strerror(errno));
@@ -603,6 +608,7 @@ int main(int count, char **word) {
         else if (!strcmp(*word, "--log")) log_path = value(&word);
         else if (!strcmp(*word, "--lifeline")) lifeline_address = value(&word);
         else if (!strcmp(*word, "--confine")) grants_path = value(&word);
+        else if (!strcmp(*word, "--directory")) child_directory = value(&word);
         else if (!strcmp(*word, "--also-kill-group")) kill_group = true;
         else if (!strcmp(*word, "--deadline")) {
             if (!parse_time(value(&word), &deadline)) fail("%s must be a time in ns", "--deadline");

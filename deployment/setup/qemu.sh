@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Prints the path of a qemu-system-x86_64 that is new enough; qemu-storage-daemon and qemu-img lie beside
-# it. Lockstep needs QEMU 11.1: COLO deadlocks under 7.2 and does not start in 10.0.
+# it, and so does swtpm in the private copy. Lockstep needs QEMU 11.1: COLO deadlocks under 7.2 and does not start in 10.0.
 #
 # A system without it gets a private copy in the cache: Debian's packages with all their libraries, run
 # through their own loader, so that neither root nor the system's libc matter. The wrappers `exec`, so
@@ -14,7 +14,7 @@ set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 needed=11.1
-private=$belay_cache/qemu-$needed-4 # the last number counts changes to this recipe
+private=$belay_cache/qemu-$needed-5 # the last number counts changes to this recipe
 programs="qemu-system-x86_64 qemu-storage-daemon qemu-img"
 
 system_qemu() {
@@ -35,7 +35,7 @@ wrapper() { # <program> [argument that always goes first]…
 }
 
 unpack() {
-  debian_closure "$belay_staging" "$debian_release-backports" qemu-system-x86 qemu-utils ovmf
+  debian_closure "$belay_staging" "$debian_release-backports" qemu-system-x86 qemu-utils ovmf swtpm
 }
 
 # Of all builds of UEFI, those stay that UefiFiles names.
@@ -50,7 +50,7 @@ keep_uefi() {
 
 make_private() {
   local program
-  quietly "fetching QEMU $needed (46 MB)" "$belay_cache/qemu.log" unpack
+  quietly "fetching QEMU $needed (47 MB)" "$belay_cache/qemu.log" unpack
   (cd "$belay_staging" && rm -rf etc var usr/sbin usr/share/man usr/share/locale usr/share/info)
   keep_uefi
   # Whoever hands QEMU on has to hand these on with it.
@@ -60,8 +60,11 @@ make_private() {
   wrapper qemu-system-x86_64 '-L "$here/usr/share/qemu" -L "$here/usr/share/seabios"' >"$belay_staging/bin/qemu-system-x86_64"
   wrapper qemu-storage-daemon >"$belay_staging/bin/qemu-storage-daemon"
   wrapper qemu-img >"$belay_staging/bin/qemu-img"
+  # The wrapper's loader does not search swtpm's own library directory.
+  mv "$belay_staging"/usr/lib/x86_64-linux-gnu/{swtpm/*,}
+  wrapper swtpm >"$belay_staging/bin/swtpm"
   chmod 755 "$belay_staging"/bin/* "$belay_staging"
-  for program in $programs; do "$belay_staging/bin/$program" --version >/dev/null; done
+  for program in $programs swtpm; do "$belay_staging/bin/$program" --version >/dev/null; done
   # Finds its firmware and starts a machine, or fails here and not in a test.
   "$belay_staging/bin/qemu-system-x86_64" -machine pc,accel=tcg -S -nodefaults -display none -monitor stdio \
     <<<quit >"$belay_cache/qemu.log" 2>&1 || die "the private QEMU does not start: $(tail -n 1 "$belay_cache/qemu.log")"

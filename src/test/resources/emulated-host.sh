@@ -22,7 +22,7 @@ export LD_PRELOAD=./vmrun-fix.so
 
 # With -icount the host's clock counts instructions, so that timeouts hold however slow the emulation is.
 exec setpriv --pdeathsig KILL "$qemu" -machine pc,accel=tcg -icount shift=0,sleep=on -rtc clock=vm -m 4096 \
-  -cpu qemu64,+svm,+npt,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand -nodefaults -display none -serial file:console.log \
+  -cpu qemu64,+svm,+npt,+ssse3,+sse4.1,+sse4.2,+popcnt,+aes,+pclmulqdq,+rdrand -nodefaults -display none -serial file:console.log \
   -drive file=disk.qcow2,if=virtio -drive file=payload.raw,format=raw,if=virtio,readonly=on -device virtio-rng-pci \
   -device virtio-serial-pci -chardev stdio,id=test -device virtserialport,chardev=test,name=test \
   -kernel "$image/vmlinuz" -initrd "$image/initrd" \

@@ -56,13 +56,13 @@ record DebianServer(Lab lab, String name, String address) {
     }
 
     /** The guest takes its address from its MAC. */
-    private static String mac(String address) {
+    static String mac(String address) {
         return Arrays.stream(address.split("\\.", -1))
                 .map(part -> "%02x".formatted(Integer.parseInt(part)))
                 .collect(Collectors.joining(":", "52:54:", ""));
     }
 
-    private static Path file(String name) {
+    static Path file(String name) {
         return Path.of(
                 Objects.requireNonNull(
                         System.getenv("BELAY_GUEST_SERVER"),

@@ -90,6 +90,8 @@ class ModuleWallsTest {
                         "dev.belay.qemu..",
                         "dev.belay.node..",
                         "dev.belay.config",
+                        // Converts disks with qemu-img.
+                        "dev.belay.foreign.disk",
                         "dev.belay.doctor..")
                 // The benchmarks' baseline is QEMU without Belay.
                 .and()

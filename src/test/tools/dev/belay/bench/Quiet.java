@@ -53,7 +53,7 @@ final class Quiet {
         return (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) / TICKS_PER_SECOND;
     }
 
-    private static double residentMib(long pid) {
+    static double residentMib(long pid) {
         return read("/proc/" + pid + "/status")
                         .lines()
                         .filter(line -> line.startsWith("VmRSS:"))

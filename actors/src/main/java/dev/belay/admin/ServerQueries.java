@@ -33,6 +33,12 @@ public interface ServerQueries {
     CompletionStage<Reply<GuestStreams>> open(
             ServerName server, Question<ServerDesk.GuestOpened> question);
 
+    /** Like the other {@code open}, for a stream that may take this much longer to open. */
+    default CompletionStage<Reply<GuestStreams>> open(
+            ServerName server, Question<ServerDesk.GuestOpened> question, Duration extra) {
+        return open(server, question);
+    }
+
     /**
      * Asks those of the servers that are reachable, and leaves out any that do not answer in time.
      */

@@ -13,11 +13,13 @@ import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
+import java.util.Set;
 import java.util.UUID;
 
 /**
@@ -29,6 +31,7 @@ public final class BackupHistory {
 
     private String clusterId = "";
     private final Map<VmName, String> vmIds = new HashMap<>();
+    private final Set<VmName> backedUp = new HashSet<>();
     private final Map<VmName, Deque<String>> scheduled = new HashMap<>();
     private final Map<String, SequencedMap<ServerName, StoredBackup>> latest = new HashMap<>();
 
@@ -42,14 +45,21 @@ public final class BackupHistory {
                 clusterId = clusterId.isEmpty() ? uuid("cluster " + id) : clusterId;
                 vmIds.put(vm, uuid(clusterId + " " + id));
                 scheduled.remove(vm);
+                backedUp.remove(vm);
             }
             case BackupPlanEvent.BackupTried(_, var vm, var tried) ->
                     tried.folder().ifPresent(folder -> record(vm, folder));
-            case BackupPlanEvent.BackupStored(_, _, var backup) ->
-                    latest.computeIfAbsent(parent(backup.folder()), _ -> new LinkedHashMap<>())
-                            .putLast(backup.server(), backup);
+            case BackupPlanEvent.BackupStored(_, var vm, var backup) -> {
+                backedUp.add(vm);
+                latest.computeIfAbsent(parent(backup.folder()), _ -> new LinkedHashMap<>())
+                        .putLast(backup.server(), backup);
+            }
             default -> {}
         }
+    }
+
+    public synchronized boolean hasBackup(VmName vm) {
+        return backedUp.contains(vm);
     }
 
     private void record(VmName vm, String folder) {

@@ -1,5 +1,6 @@
 package dev.belay.decision;
 
+import dev.belay.model.CpuLevel;
 import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;
@@ -14,16 +15,52 @@ import java.util.stream.Stream;
  * @param vendor empty if only the model is known
  * @param missing the features of the model that the server lacks
  * @param tscKhz the rate of the time stamp counter; 0 under emulation
+ * @param level the highest level that the server can provide
+ * @param host a hash of all features that the server can provide; empty if unknown
  */
-public record CpuIdentity(String model, String vendor, List<String> missing, long tscKhz) {
+public record CpuIdentity(
+        String model,
+        String vendor,
+        List<String> missing,
+        long tscKhz,
+        Optional<CpuLevel> level,
+        String host) {
+    /** The model of a server without the setting {@code belay.qemu.cpu}. */
+    public static final String DEFAULT_MODEL = "default";
+
     /** Each boot measures the rate anew. KVM, too, treats rates this close as equal. */
     private static final long TOLERANCE_PPM = 250;
 
     private static final Pattern DETAILS =
-            Pattern.compile("; vendor ([^;]+)(?:; missing ([^;]+))?(?:; TSC (\\d{1,9}) kHz)?$");
+            Pattern.compile(
+                    "; vendor ([^;]+)(?:; missing ([^;]+))?(?:; TSC (\\d{1,9}) kHz)?(?:; level ([^;]+))?(?:; host (\\w+))?$");
 
     public CpuIdentity {
         missing = missing.stream().sorted().distinct().toList();
+    }
+
+    public CpuIdentity(String model, String vendor, List<String> missing, long tscKhz) {
+        this(model, vendor, missing, tscKhz, Optional.empty(), "");
+    }
+
+    /**
+     * Returns the CPU for a new VM: the highest level that all servers have. Empty if one has none,
+     * or has a configured model, which takes precedence.
+     *
+     * @param servers empty for a server that has not reported yet
+     */
+    public static Optional<CpuLevel> commonLevel(List<Optional<Qemu>> servers) {
+        var common = CpuLevel.V3;
+        for (var server : servers) {
+            var cpu = parse(server.map(Qemu::cpu).orElse(DEFAULT_MODEL));
+            // Every server built since 2011 has version 2.
+            var level = cpu.host.isEmpty() ? Optional.of(CpuLevel.V2) : cpu.level;
+            if (level.isEmpty() || !cpu.model.equals(DEFAULT_MODEL)) {
+                return Optional.empty();
+            }
+            common = level.get().compareTo(common) < 0 ? level.get() : common;
+        }
+        return Optional.of(common).filter(_ -> !servers.isEmpty());
     }
 
     public static CpuIdentity parse(String text) {
@@ -35,7 +72,9 @@ public record CpuIdentity(String model, String vendor, List<String> missing, lon
                 text.substring(0, details.start()),
                 details.group(1),
                 details.group(2) == null ? List.of() : List.of(details.group(2).split(" ")),
-                details.group(3) == null ? 0 : Long.parseLong(details.group(3)));
+                details.group(3) == null ? 0 : Long.parseLong(details.group(3)),
+                Optional.ofNullable(details.group(4)).flatMap(CpuLevel::named),
+                details.group(5) == null ? "" : details.group(5));
     }
 
     public String text() {
@@ -45,7 +84,31 @@ public record CpuIdentity(String model, String vendor, List<String> missing, lon
                         + "; vendor "
                         + vendor
                         + (missing.isEmpty() ? "" : "; missing " + String.join(" ", missing))
-                        + (tscKhz == 0 ? "" : "; TSC " + tscKhz + " kHz");
+                        + (tscKhz == 0 ? "" : "; TSC " + tscKhz + " kHz")
+                        + level.map(known -> "; level " + known.text()).orElse("")
+                        + (host.isEmpty() ? "" : "; host " + host);
+    }
+
+    /**
+     * Like {@link #differenceFrom(CpuIdentity, ServerName)}, for a VM with a CPU of its own. The
+     * servers' models do not matter then. A server that lacks a feature refuses the VM itself.
+     */
+    public Optional<String> differenceFrom(CpuIdentity other, ServerName server, String cpu) {
+        if (CpuLevel.named(cpu).filter(this::lacks).isPresent()) {
+            return Optional.of("does not support the VM's CPU level " + cpu);
+        }
+        if (List.of("host", "max").contains(cpu) && !host.equals(other.host)) {
+            return Optional.of(
+                    "has other CPU features than %s, and cpu: %s requires identical CPUs (use cpu: auto)"
+                            .formatted(server, cpu));
+        }
+        return new CpuIdentity(cpu, vendor, List.of(), tscKhz)
+                .differenceFrom(
+                        new CpuIdentity(cpu, other.vendor, List.of(), other.tscKhz), server);
+    }
+
+    private boolean lacks(CpuLevel needed) {
+        return !host.isEmpty() && level.filter(own -> own.compareTo(needed) >= 0).isEmpty();
     }
 
     /** Returns why a guest running on {@code server} cannot continue on this CPU, as a clause. */

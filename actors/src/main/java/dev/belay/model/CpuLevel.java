@@ -12,7 +12,8 @@ import java.util.stream.Stream;
  */
 public enum CpuLevel {
     V2("ssse3 sse4.1 sse4.2 popcnt aes pclmulqdq"),
-    V3("avx avx2 bmi1 bmi2 f16c fma abm movbe xsave");
+    /** Every CPU with AVX2 has xsaveopt. Under emulation, Linux hangs at boot without it. */
+    V3("avx avx2 bmi1 bmi2 f16c fma abm movbe xsave xsaveopt");
 
     private final String added;
 

@@ -53,11 +53,26 @@ public record Hardware(
      */
     public Hardware settled(Hardware base, Hardware fresh) {
         return new Hardware(
-                settled(cpu, fresh.cpu.or(base::cpu), base.cpu),
+                // A level stays, so that a server that is down does not lower it.
+                settled(
+                        cpu,
+                        base.cpu.filter(name -> CpuLevel.named(name).isPresent()).or(fresh::cpu),
+                        base.cpu),
                 settled(uuid, base.uuid.or(fresh::uuid), base.uuid),
                 rng.or(base::rng).filter(wanted -> wanted),
                 tpm.or(base::tpm).filter(wanted -> wanted),
                 settled(generationId, base.generationId.or(fresh::generationId), base.generationId),
+                timeZone);
+    }
+
+    /** Returns a request for exactly this hardware, without the defaults for new VMs. */
+    public Hardware withoutDefaults() {
+        return new Hardware(
+                cpu.or(() -> Optional.of(NONE)),
+                uuid.or(() -> Optional.of(NONE)),
+                Optional.of(hasRng()),
+                Optional.of(hasTpm()),
+                generationId.or(() -> Optional.of(NONE)),
                 timeZone);
     }
 

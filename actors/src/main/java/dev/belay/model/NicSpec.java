@@ -36,6 +36,10 @@ public record NicSpec(
         this(bridge, mac, address, CardModel.VIRTIO);
     }
 
+    public NicSpec withAddress(Optional<String> other) {
+        return new NicSpec(bridge, mac, other, model, vhost, vlan, ipv6);
+    }
+
     public NicSpec withVlan(int id) {
         return new NicSpec(bridge, mac, address, model, vhost, Optional.of(id), ipv6);
     }

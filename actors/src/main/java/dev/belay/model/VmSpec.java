@@ -161,6 +161,11 @@ public record VmSpec(
                 .toList();
     }
 
+    /** The indexes of the disks that lockstep rolls back at a takeover: all but the TPM's. */
+    public List<Integer> checkpointedDisks() {
+        return IntStream.range(0, disks.size()).filter(k -> !disks.get(k).isTpm()).boxed().toList();
+    }
+
     /** The index of the disk with UEFI's variables; empty: the VM has no Secure Boot. */
     public Optional<Integer> flash() {
         return mirroredDisks().stream().filter(k -> disks.get(k).isFlash()).findFirst();

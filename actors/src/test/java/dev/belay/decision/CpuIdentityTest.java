@@ -2,6 +2,7 @@ package dev.belay.decision;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.model.CpuLevel;
 import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;
@@ -27,6 +28,47 @@ class CpuIdentityTest {
         assertThat(difference(INTEL.replace("; missing hle", "")).orElseThrow()).contains("hle");
         assertThat(difference(INTEL.replace("2400000", "2400601")).orElseThrow())
                 .contains("2400601 kHz", "tsc-frequency");
+    }
+
+    private static Optional<Qemu> server(String model, String rest) {
+        return Optional.of(
+                new Qemu(
+                        "11.1.4",
+                        "pc",
+                        "kvm",
+                        model + "; vendor AuthenticAMD" + rest,
+                        Optional.empty()));
+    }
+
+    @Test
+    void aNewVmGetsTheHighestLevelOfAllServersUnlessOneHasAModel() {
+        var v3 = server("default", "; level x86-64-v3; host 1");
+        var v2 = server("default", "; level x86-64-v2; host 2");
+
+        assertThat(CpuIdentity.commonLevel(List.of(v3, v3))).contains(CpuLevel.V3);
+        assertThat(CpuIdentity.commonLevel(List.of(v2, v3))).contains(CpuLevel.V2);
+        assertThat(CpuIdentity.commonLevel(List.of(v3, Optional.empty()))).contains(CpuLevel.V2);
+        assertThat(CpuIdentity.commonLevel(List.of(v3, server("default", "; host 3")))).isEmpty();
+        assertThat(
+                        CpuIdentity.commonLevel(
+                                List.of(v3, server("EPYC", "; level x86-64-v3; host 1"))))
+                .isEmpty();
+    }
+
+    @Test
+    void aVmWithItsOwnCpuIgnoresTheServersModels() {
+        var alpha = new ServerName("alpha");
+        var newer = CpuIdentity.parse("EPYC; vendor AuthenticAMD; level x86-64-v3; host 1");
+        var older = CpuIdentity.parse("default; vendor AuthenticAMD; level x86-64-v2; host 2");
+
+        assertThat(CpuIdentity.parse(newer.text())).isEqualTo(newer);
+        assertThat(older.differenceFrom(newer, alpha, "x86-64-v2")).isEmpty();
+        assertThat(older.differenceFrom(newer, alpha, "x86-64-v3").orElseThrow())
+                .contains("x86-64-v3");
+        assertThat(newer.differenceFrom(older, alpha, "host").orElseThrow())
+                .contains("identical CPUs");
+        assertThat(CpuIdentity.parse(INTEL).differenceFrom(newer, alpha, "x86-64-v2").orElseThrow())
+                .contains("vendor");
     }
 
     @Test

@@ -36,6 +36,7 @@ public record Problem(Code code, String detail, String hint, Map<String, Object>
         UNSUPPORTED_MEDIA_TYPE(415, "Unsupported media type"),
         INVALID_SPEC(422, "Invalid VM specification"),
         INVALID_BODY(422, "Invalid body"),
+        INVALID_SOURCE(422, "Cannot import the source"),
         NO_SERVER_FITS(422, "No server can run the VM"),
         UNSUPPORTED(422, "Not supported"),
         UPGRADE_REQUIRED(426, "WebSocket required"),

@@ -21,7 +21,7 @@ final class FieldAliases {
                     Place.VM,
                     words(
                             "name = vmname, hostname, title, id, metadata",
-                            "cpus = cpu, vcpu, vcpus, cores, smp, processors, numcpus, cpucount, cpucores, sockets",
+                            "cpus = vcpu, vcpus, cores, smp, processors, numcpus, cpucount, cpucores, sockets",
                             "memoryMiB = memory, mem, ram, memorymb, memsize, maxmem, maxmemory, memorygb, memorygib",
                             "disks = disk, drive, drives, volume, volumes, storage, hdd, harddisk, harddisks, image, imagepath, disksize",
                             "cdroms = cdrom, iso, dvd, installer",
@@ -43,8 +43,9 @@ final class FieldAliases {
                     Place.NIC,
                     words(
                             "bridge = network, source, switch, vswitch, vmbr, br, link, net, parent, name",
+                            "vlan = vlanid, vlantag, tag",
                             "mac = macaddress, macaddr, hwaddr, hwaddress, ethernetaddress",
-                            "address = ip, ipaddress, ipaddr, ipv4, ipv6, addresses"),
+                            "address = ip, ipaddress, ipaddr, ipv4, addresses"),
                     Place.OTHER,
                     Map.of());
 
@@ -53,7 +54,7 @@ final class FieldAliases {
             Map.of(
                     "bridge",
                             words(
-                                    "create a bridge for each VLAN on the servers, and set 'bridge' to its name = vlan, vlanid, vlantag, tag, trunks",
+                                    "add a NIC with 'vlan' for each VLAN = trunks",
                                     "set it in the guest or through DHCP = mtu",
                                     "set it in cloudInit, next to address = gateway, gw, dns"),
                     "firmware",

@@ -141,7 +141,13 @@ record AdminClient(
     @Override
     public CompletionStage<Reply<GuestStreams>> open(
             ServerName server, Question<ServerDesk.GuestOpened> question) {
-        return ask(server, question, REQUEST_TIMEOUT)
+        return open(server, question, Duration.ZERO);
+    }
+
+    @Override
+    public CompletionStage<Reply<GuestStreams>> open(
+            ServerName server, Question<ServerDesk.GuestOpened> question, Duration extra) {
+        return ask(server, question, REQUEST_TIMEOUT.plus(extra))
                 .thenApply(answer ->
                         answer.refusal()
                                 .map(Reply::<GuestStreams>conflict)

@@ -2,9 +2,11 @@ package dev.belay.qemu;
 
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.model.Incarnation;
+import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.backup.Backup;
+import dev.belay.qemu.network.Ipv6Rule;
 import dev.belay.qemu.pair.PairHalf;
 import dev.belay.qemu.pair.PairState;
 import dev.belay.qemu.replica.LeashStatus;
@@ -103,6 +105,11 @@ final class FoundReplicas {
         shared.replicas().add(replica);
         shared.gate().adopt(replica.taps());
         var half = adoptPair(replica);
+        var leading =
+                half.filter(pair ->
+                        !pair.state().isSecondary()
+                                && pair.state().at().purpose() == PairPurpose.LOCKSTEP);
+        recallIpv6(replica, leading.isPresent());
         extendAgain.accept(replica.right().incarnation());
         log.info("{} is still running; reattaching", replica.right());
         Thread.ofVirtual()
@@ -111,11 +118,38 @@ final class FoundReplicas {
                     replica.connections().adopt(ADOPT_LIMIT);
                     half.filter(pair -> pair.state().stage() == PairState.Stage.RAISING)
                             .ifPresent(this::endRaise);
+                    leading.filter(pair -> pair.state().isJoined()).ifPresent(this::holdIpv6);
                     half.filter(PairHalf::isBorrowing).ifPresent(this::goOnBorrowing);
                     // Whoever waited for a backup went with the earlier process.
                     Backup.clearAfter(replica, () -> shared.saved().contains(replica.right().vm()));
                 });
         return Optional.of(replica.status());
+    }
+
+    /** The packet filter's rules are rebuilt from this later. */
+    private void recallIpv6(Replica replica, boolean isPrimary) {
+        for (int k = 0; k < replica.taps().size(); k++) {
+            var rule = Ipv6Rule.standalone(replica.manifest().spec().nics().get(k));
+            shared.gate()
+                    .setIpv6(
+                            replica.taps().get(k),
+                            isPrimary && rule == Ipv6Rule.PASS ? Ipv6Rule.HOLD : rule);
+        }
+    }
+
+    /** QEMU may not be answering yet, so this retries for as long as the instance runs. */
+    private void holdIpv6(PairHalf half) {
+        var replica = half.replica();
+        do {
+            try {
+                half.heldIpv6().start();
+                return;
+            } catch (IOException | RuntimeException e) {
+                log.warn("{}: IPv6 is blocked; retrying: {}", replica.right(), e.toString());
+            }
+        } while (Waiting.millis(ADOPT_LIMIT.toMillis())
+                && replica.isRunning()
+                && !replica.isReleased());
     }
 
     /** A mirror lives by its disks, whatever became of a QEMU that waited there for its guest. */

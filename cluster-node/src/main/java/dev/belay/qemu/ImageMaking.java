@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.input.StepNews;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.Firmware;
 import dev.belay.os.Tool;
@@ -10,7 +11,6 @@ import dev.belay.qemu.disk.ImageSource;
 import dev.belay.qemu.disk.ImageSource.Source;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.host.StepNews;
 import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore.Admission;

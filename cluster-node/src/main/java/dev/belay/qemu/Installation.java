@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.model.CpuLevel;
 import dev.belay.model.Firmware;
 import dev.belay.model.RunRight;
 import dev.belay.os.Tool;
@@ -17,6 +18,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
@@ -44,6 +46,8 @@ public final class Installation {
     private final ConcurrentMap<QemuBuild, Tool.Result> versions = new ConcurrentHashMap<>();
 
     private final ConcurrentMap<Platform, GuestCpu> cpus = new ConcurrentHashMap<>();
+    private final ConcurrentMap<Map.Entry<Platform, String>, List<String>> models =
+            new ConcurrentHashMap<>();
     private final ConcurrentMap<QemuBuild, Boolean> sandboxes = new ConcurrentHashMap<>();
     private final UsableAccelerator accelerator;
 
@@ -85,6 +89,37 @@ public final class Installation {
 
     GuestCpu cpu() {
         return cpus.computeIfAbsent(platform(build()), _ -> GuestCpu.of(guestSettings()));
+    }
+
+    /** Returns why a VM with this CPU of its own cannot run here. Asks QEMU once per model. */
+    Optional<String> cpuProblem(String name) {
+        var level = CpuLevel.named(name);
+        if (level.isPresent()) {
+            return cpu().identity().level().filter(own -> own.compareTo(level.get()) >= 0).isEmpty()
+                    ? Optional.of(
+                            "This server's CPU does not support %s. Stop the VM and set a lower level, or cpu: none."
+                                    .formatted(name))
+                    : Optional.empty();
+        }
+        try {
+            var missing =
+                    models.computeIfAbsent(
+                            Map.entry(platform(build()), name), _ -> missingFeatures(name));
+            return Optional.of(
+                            "This server lacks features of the CPU model %s: %s. Use an older model, or cpu: auto."
+                                    .formatted(name, String.join(", ", missing)))
+                    .filter(_ -> !missing.isEmpty());
+        } catch (HypervisorException e) {
+            return Optional.of(
+                    "%s. Use cpu: auto, or a model from qemu-system-x86_64 -cpu help."
+                            .formatted(e.getMessage()));
+        }
+    }
+
+    private List<String> missingFeatures(String model) {
+        return GuestCpu.of(QemuSettingsBuilder.builder(guestSettings()).cpu(model).build())
+                .identity()
+                .missing();
     }
 
     /** Servers are compared by {@link #cpu}, but each QEMU falls back to emulation by itself. */

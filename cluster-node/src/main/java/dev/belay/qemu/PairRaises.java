@@ -206,6 +206,8 @@ final class PairRaises {
                     half.loss().checkRaise();
                 };
         try {
+            // This also attaches the TPM's writer to its disk. A running copy would not see that.
+            replica.tpm().saveAgain();
             if (at.isMirror()) {
                 var timings = new MirrorRaise(settings, replica, half, check, news).run();
                 half.joined(PairState.Stage.MIRRORED);
@@ -230,9 +232,7 @@ final class PairRaises {
             var timings =
                     new ColoRaise(
                                     settings,
-                                    replica,
-                                    half.qmp(),
-                                    state,
+                                    half,
                                     check,
                                     news.to((stage, percent) -> {
                                         if (stage == CopyStage.LOCKSTEP) {

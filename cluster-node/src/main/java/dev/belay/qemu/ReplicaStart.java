@@ -13,7 +13,9 @@ import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.LegFiles;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.network.Gate;
+import dev.belay.qemu.network.Ipv6Rule;
 import dev.belay.qemu.network.Taps;
+import dev.belay.qemu.network.VlanPort;
 import dev.belay.qemu.pair.ColoSecondary;
 import dev.belay.qemu.pair.FlushCounter;
 import dev.belay.qemu.pair.MigrationTarget;
@@ -34,11 +36,14 @@ import dev.belay.qemu.replica.ReplicaFiles.Role;
 import dev.belay.qemu.replica.SeedMedium;
 import dev.belay.qemu.replica.StorageDaemon;
 import dev.belay.qemu.replica.StuckQemu;
+import dev.belay.qemu.replica.TpmEmulator;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -266,6 +271,7 @@ final class ReplicaStart {
     /** Keeps the taps out of their bridges, because the running guest uses the same addresses. */
     private void connectMute(boolean onlyCompared) {
         guard(replica.taps(), onlyCompared);
+        configureNics();
         gate.mute(replica.taps());
         Taps.up(replica.taps());
     }
@@ -365,7 +371,18 @@ final class ReplicaStart {
                         .filter(tap -> !(gate.guards(tap, onlyCompared) && isUsable(tap)))
                         .toList(),
                 onlyCompared);
+        configureNics();
         replica.joinBridges();
+    }
+
+    /** A reused tap may have had other settings. */
+    private void configureNics() {
+        var nics = replica.manifest().spec().nics();
+        for (int k = 0; k < nics.size(); k++) {
+            var tap = replica.taps().get(k);
+            gate.setIpv6(tap, Ipv6Rule.standalone(nics.get(k)));
+            VlanPort.configure(tap, nics.get(k));
+        }
     }
 
     private boolean isUsable(String tap) {
@@ -425,6 +442,9 @@ final class ReplicaStart {
     private QmpClient startQemu(List<String> command) throws IOException {
         SeedMedium.write(replica);
         log.info("{} is starting with command line {}", replica.right(), command);
+        if (replica.manifest().spec().tpmDisk().isPresent()) {
+            startTpm(command.contains("-incoming"));
+        }
         access.beforeQemu(confined);
         startUnderLeash(Role.QEMU, command);
         var qmp = connect("QEMU", Role.QEMU, replica.connections()::connectQemu);
@@ -434,6 +454,16 @@ final class ReplicaStart {
                     replica.right(), new PairQmp(replica.right(), () -> qmp));
         }
         return qmp;
+    }
+
+    private void startTpm(boolean guestArrives) throws IOException {
+        var emulator = new TpmEmulator(installation.settings(), replica);
+        emulator.prepare(confined);
+        if (!guestArrives) {
+            emulator.restore();
+        }
+        startUnderLeash(Role.TPM, emulator.command());
+        awaitSocket("The TPM emulator", Role.TPM, replica.files().tpmSocket());
     }
 
     /** The leash receives every lease grant from the outset, however long the launch takes. */
@@ -449,11 +479,17 @@ final class ReplicaStart {
                                 checkAborted.run();
                                 return lease.getAsLong();
                             },
+                            role == Role.QEMU
+                                    ? QemuCommand.environment(
+                                            replica.manifest().spec(), Instant.now())
+                                    : List.of(),
                             command);
             replica.record(
-                    role == Role.STORAGE
-                            ? replica.manifest().withStorage(leashed)
-                            : replica.manifest().withQemu(leashed));
+                    switch (role) {
+                        case STORAGE -> replica.manifest().withStorage(leashed);
+                        case QEMU -> replica.manifest().withQemu(leashed);
+                        case TPM -> replica.manifest().withTpm(leashed);
+                    });
         } finally {
             replica.leashes().begins(Optional.empty());
         }
@@ -464,9 +500,9 @@ final class ReplicaStart {
     }
 
     /** Polls the leash status as well, so that an early exit is reported without a timeout. */
-    private QmpClient connect(String program, Role role, Connect connect) {
+    private void awaitSocket(String program, Role role, Path socket) {
         var end = System.nanoTime() + settings.patience().toNanos();
-        while (!Files.exists(replica.files().qmp(role))) {
+        while (!Files.exists(socket)) {
             checkAborted.run();
             if (LeashStatus.read(replica.files().leashStatus(role))
                     .map(LeashStatus::isOver)
@@ -476,12 +512,16 @@ final class ReplicaStart {
             if (System.nanoTime() > end || !Waiting.millis(2)) {
                 throw new HypervisorException(
                         program
-                                + " did not open its QMP socket within "
+                                + " did not open its socket within "
                                 + settings.patience().toSeconds()
                                 + " s. The server is overloaded or its storage is not responding.",
                         true);
             }
         }
+    }
+
+    private QmpClient connect(String program, Role role, Connect connect) {
+        awaitSocket(program, role, replica.files().qmp(role));
         try {
             return connect.with(settings.patience());
         } catch (QmpException e) {

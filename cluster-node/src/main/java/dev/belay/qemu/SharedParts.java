@@ -41,7 +41,7 @@ record SharedParts(
         return new SharedParts(
                 settings,
                 installation,
-                new SpecCheck(settings),
+                new SpecCheck(installation),
                 names,
                 gate,
                 legs,

@@ -10,11 +10,13 @@ import dev.belay.model.VmSpec;
 import dev.belay.qemu.disk.BootLayout;
 import dev.belay.qemu.disk.ImageCheck;
 import dev.belay.qemu.disk.ImagePaths;
+import dev.belay.qemu.disk.ImportedDisks;
 import dev.belay.qemu.disk.LegPaths;
 import dev.belay.qemu.disk.LegRoom;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.network.SpanningTree;
 import dev.belay.qemu.network.Taps;
+import dev.belay.qemu.network.VlanPort;
 import dev.belay.qemu.pair.PairCommand;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.ReplicaFiles;
@@ -41,12 +43,14 @@ public final class SpecCheck {
     private static final Epoch LARGE_EPOCH = new Epoch(1_000_000);
 
     private final QemuSettings settings;
+    private final Installation installation;
     private final ImageCheck images;
     private final LegRoom room;
     private final ImagePaths ofCluster;
 
-    SpecCheck(QemuSettings settings) {
-        this.settings = settings;
+    SpecCheck(Installation installation) {
+        this.installation = installation;
+        this.settings = installation.settings();
         this.images = new ImageCheck(settings);
         this.room = new LegRoom(settings);
         this.ofCluster = ImagePaths.of(settings);
@@ -160,6 +164,11 @@ public final class SpecCheck {
                                             + " To start an existing VM without it, run: belay vm eject %s %s."
                                                     .formatted(spec.name(), drive.name())));
         }
+        spec.hardware().cpu().flatMap(installation::cpuProblem).ifPresent(problems::add);
+        if (spec.tpmDisk().isPresent() && !Files.isExecutable(settings.swtpm())) {
+            problems.add(
+                    "This server has no TPM emulator. Install the swtpm package, or set tpm: no.");
+        }
         if (spec.usesVhost()) {
             requireVhost(problems);
         }
@@ -171,6 +180,8 @@ public final class SpecCheck {
                                 + "'. Create it (ip link add "
                                 + nic.bridge()
                                 + " type bridge) or specify another bridge for the VM.");
+            } else {
+                VlanPort.problem(nic).ifPresent(problems::add);
             }
         }
         for (var disk : spec.disks()) {
@@ -259,7 +270,10 @@ public final class SpecCheck {
     private void look(VmName vm, DiskSpec disk, List<String> problems, List<String> warnings) {
         var unready = disk.path().flatMap(path -> images.unready(disk, path));
         unready.ifPresent(problems::add);
-        if (unready.isPresent() || disk.kind() != DiskKind.MIRRORED) {
+        // An imported disk is already stored here.
+        if (unready.isPresent()
+                || disk.kind() != DiskKind.MIRRORED
+                || ImportedDisks.of(settings).has(vm, disk)) {
             return;
         }
         try {

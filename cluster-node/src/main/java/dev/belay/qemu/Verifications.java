@@ -1,9 +1,9 @@
 package dev.belay.qemu;
 
+import dev.belay.input.StepNews;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.os.Waiting;
-import dev.belay.qemu.host.StepNews;
 import dev.belay.qemu.pair.DiskVerification;
 import dev.belay.qemu.pair.OfferedSums;
 import dev.belay.qemu.pair.PairHalf;

@@ -26,7 +26,7 @@ export function view({ overview: { nodes, vms }, me, vm, failovers, name }) {
       <dt>Protection level</dt><dd>${vm.level.toLowerCase()}: ${levels[vm.level]}</dd>
       <dt>Resources</dt><dd>${plural(vm.cpus, 'CPU')}, ${gib(vm.memoryMiB)}</dd>
       ${vm.disks.map((disk) => html`<dt>Disk (${disk.name})</dt><dd>${disk.kind.toLowerCase()}${disk.sizeMiB ? `, ${gib(disk.sizeMiB)}` : ''}</dd>`)}
-      ${vm.nics.map((nic) => html`<dt>Network</dt><dd>${nic.bridge}${nic.address ? `, ${nic.address}` : ''}</dd>`)}
+      ${vm.nics.map((nic) => html`<dt>Network</dt><dd>${nic.bridge}${nic.vlan ? `, VLAN ${nic.vlan}` : ''}${nic.address ? `, ${nic.address}` : ''}</dd>`)}
       ${vm.lockstep ? html`<dt>Checkpoints</dt><dd>${vm.lockstep.perSecond.toFixed(1)} per second, each pausing the guest for ${seconds(vm.lockstep.pauseMillis)}</dd>` : nothing}
     </dl>
     <h2>Failovers and migrations</h2>

@@ -188,7 +188,7 @@ class CliTest {
             assertThat(belay("vm restore " + folder)).isEqualTo(1);
             assertThat(err()).contains("The backup is damaged");
         }
-        for (var newer : List.of("{\"tpm\": true,", "{\"firmware\": \"coreboot\",")) {
+        for (var newer : List.of("{\"gpu\": true,", "{\"firmware\": \"coreboot\",")) {
             Files.writeString(file, newer + whole.substring(1));
             assertThat(belay("vm restore " + folder)).isEqualTo(1);
             assertThat(err()).contains("newer version", "update Belay");

@@ -16,6 +16,7 @@ import java.net.http.HttpResponse;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import javax.net.ssl.SSLContext;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
@@ -61,7 +62,22 @@ public final class TestNode implements AutoCloseable {
                 LIMITS);
     }
 
+    /**
+     * @param setup changes the fake cluster before the API is created
+     */
+    public TestNode(Consumer<FakeAdmin> setup) {
+        this(
+                new Endpoint("127.0.0.1", 0, new Gate(Optional.empty()), Optional.empty()),
+                LIMITS,
+                setup);
+    }
+
     private TestNode(Endpoint endpoint, Limits limits) {
+        this(endpoint, limits, _ -> {});
+    }
+
+    private TestNode(Endpoint endpoint, Limits limits, Consumer<FakeAdmin> setup) {
+        setup.accept(admin);
         server =
                 HttpServer.start(system, endpoint, admin.api(limits, endpoint))
                         .toCompletableFuture()

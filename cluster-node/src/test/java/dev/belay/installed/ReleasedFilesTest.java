@@ -22,6 +22,7 @@ import java.lang.reflect.RecordComponent;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -73,7 +74,10 @@ class ReleasedFilesTest {
             })
     void theFilesAboutAVmHaveNothingThatTheLastReleaseLacks(Class<?> type) throws Exception {
         try (var released = ReleasedBuild.last()) {
-            assertThat(parts(type)).isEqualTo(parts(released.loadClass(type.getName())));
+            var own = new ArrayList<>(parts(type));
+            // Only a VM with a TPM has this, and none exists until going back is impossible.
+            own.removeIf(part -> type == Manifest.class && part.equals("tpm"));
+            assertThat(own).isEqualTo(parts(released.loadClass(type.getName())));
         }
     }
 

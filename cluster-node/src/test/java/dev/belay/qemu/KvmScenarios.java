@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.model.Firmware;
+import dev.belay.model.Hardware;
 import dev.belay.model.Level;
 import dev.belay.model.NicSpec;
 import dev.belay.model.PairPurpose;
@@ -12,6 +13,10 @@ import dev.belay.model.VmSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.KvmCheck;
 import dev.belay.qemu.host.QemuSettingsBuilder;
+import dev.belay.qemu.network.TapNames;
+import dev.belay.qemu.network.Taps;
+import dev.belay.qemu.network.VlanPort;
+import dev.belay.qemu.pair.Takeover;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.GuestCpu;
 import dev.belay.replica.ReplicaEvent;
@@ -41,7 +46,8 @@ final class KvmScenarios {
         VHOST_AND_FAST_PATH,
         TAKEOVER,
         TWO_VCPUS,
-        UEFI
+        UEFI,
+        VLAN
     }
 
     private interface Steps {
@@ -124,6 +130,7 @@ final class KvmScenarios {
                             spec.withScreen(Optional.of(true)),
                             PairPurpose.LOCKSTEP,
                             this::takeoverAndBack);
+            case VLAN -> vlan(spec);
             case TWO_VCPUS -> withGuest(spec.withCpus(2), PairPurpose.LOCKSTEP, this::takeover);
             case UEFI ->
                     withGuest(
@@ -221,6 +228,52 @@ final class KvmScenarios {
         await().atMost(PATIENCE).until(() -> !lab.answersIpv6(Duration.ofSeconds(1)));
         awaitReplies();
         watchdog(3);
+    }
+
+    /** The client is only on the VLAN. The VM also has a new VM's CPU and devices, and a TPM. */
+    private void vlan(VmSpec plain) throws Exception {
+        var nic = plain.nics().getFirst().withVlan(VlanNetwork.VLAN);
+        var spec =
+                plain.withNics(List.of(nic))
+                        .withBoot(PairLab.boot(plain, "belay.shell=10"))
+                        .withSettled(
+                                Hardware.LEGACY
+                                        .withCpu(Optional.of("x86-64-v2"))
+                                        .withRng(Optional.of(true))
+                                        .withTpm(Optional.of(true)));
+        try (var network = new VlanNetwork(lab.a, () -> Takeover.announce(lab.qmp(lab.a, 1), 1))) {
+            VlanNetwork.ip("link add name taken link up0 type vlan id 20\n");
+            assertThat(VlanPort.problem(nic).orElseThrow()).contains("taken takes the frames");
+            VlanNetwork.ip("link del taken\n");
+            assertThat(VlanPort.problem(nic)).isEmpty();
+            withGuest(
+                    spec.at(Level.RESTART),
+                    PairPurpose.MIGRATION,
+                    () -> {
+                        network.failUplink();
+                        awaitReplies();
+                        // Full-size frames must fit the tunnel with their tag.
+                        var line = "head -c 20000 /dev/zero | tr '\\0' x; echo";
+                        assertThat(lab.a.ask(1, 10, line, PATIENCE)).hasSize(20_000);
+                        assertThat(lab.a.ask(1, 7, "x".repeat(9000), PATIENCE)).hasSize(9002);
+                        network.repairUplink();
+                        awaitReplies();
+
+                        // Proxmox's bridges are often VLAN-aware.
+                        VlanNetwork.ip(
+                                "link set dev %s type bridge vlan_filtering 1\n"
+                                        .formatted(lab.a.bridge));
+                        Tool.run(
+                                PATIENCE,
+                                List.of("bridge", "vlan", "add", "dev", "up0", "vid", "20"));
+                        migration();
+                        lab.becomes(spec, PairPurpose.LOCKSTEP);
+                        lockstep(lab.b, 2, lab.a, 3);
+                        failOver(lab.b, 2, lab.a, 3);
+                    });
+        }
+        lab.kill(lab.a, 3);
+        assertThat(Taps.named(TapNames.of(lab.a.settings).prefix())).isEmpty();
     }
 
     private void watchdog(int epoch) throws Exception {

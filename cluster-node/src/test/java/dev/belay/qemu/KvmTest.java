@@ -10,6 +10,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -47,8 +48,18 @@ class KvmTest {
     }
 
     @ParameterizedTest
-    @EnumSource
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "VLAN")
     void itWorksWithKvm(KvmScenarios.Scenario scenario) throws IOException {
+        run(scenario);
+    }
+
+    /** This needs the host's kernel as much as its KVM: not every test machine has VLANs. */
+    @Test
+    void aVlanWorksThroughUplinkFailoverMigrationAndTakeover() throws IOException {
+        run(KvmScenarios.Scenario.VLAN);
+    }
+
+    private static void run(KvmScenarios.Scenario scenario) throws IOException {
         System.out.println("Scenario " + scenario);
         scenarios.outputWriter().append(scenario + "\n").flush();
 

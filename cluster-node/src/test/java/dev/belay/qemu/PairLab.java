@@ -104,9 +104,13 @@ final class PairLab implements AutoCloseable {
         return answers(guestAddress(), limit);
     }
 
-    /** At the address that it gives its first card by itself. */
+    /** The link-local address of its first NIC. */
+    String guestIpv6() {
+        return "fe80::5054:ff:fe78:%d%%%s".formatted(10 + GUEST, a.bridge);
+    }
+
     boolean answersIpv6(Duration limit) {
-        return answers("fe80::5054:ff:fe78:%d%%%s".formatted(10 + GUEST, a.bridge), limit);
+        return answers(guestIpv6(), limit);
     }
 
     private static boolean answers(String host, Duration limit) {

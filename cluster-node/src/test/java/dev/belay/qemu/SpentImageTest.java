@@ -23,7 +23,7 @@ class SpentImageTest {
     void whoHasTheDiskNeedsNoImage() throws IOException {
         var settings = NoQemu.in(folder, Optional.empty());
         var legs = new LegFiles(settings);
-        var check = new SpecCheck(settings);
+        var check = new SpecCheck(new Installation(settings));
         var image = folder.resolve("gone.raw").toString();
         var spec =
                 VmSpec.of(new VmName("web"), 128)

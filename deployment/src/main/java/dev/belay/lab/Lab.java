@@ -474,6 +474,11 @@ public final class Lab implements AutoCloseable {
         return new LabGuests(lab).create(LabPlan.checkedVmName(name), spec);
     }
 
+    /** Returns an address for a VM that is not created through the lab. */
+    public String reserveAddress(String name) {
+        return new LabGuests(lab).reserveAddress(LabPlan.checkedVmName(name));
+    }
+
     /** Waits till the guest at an address answers on port 9, and returns what it says. */
     public String awaitGuest(String address, Duration patience) {
         return new LabGuests(lab).awaitGuest(address, patience);

@@ -91,8 +91,8 @@ record LabGuests(LabHandle lab) {
         return guest;
     }
 
-    /** Creates a VM of any guest, at an address that no other one has. */
-    Guest create(String vm, Function<String, ObjectNode> spec) {
+    /** Returns the VM's address, which no other VM has. */
+    String reserveAddress(String vm) {
         var state =
                 lab.store()
                         .update(
@@ -105,7 +105,11 @@ record LabGuests(LabHandle lab) {
                                                         LabPlan.freeGuestAddress(
                                                                 current.number(),
                                                                 current.guests().values())));
-        var address = String.valueOf(state.guests().get(vm));
+        return String.valueOf(state.guests().get(vm));
+    }
+
+    Guest create(String vm, Function<String, ObjectNode> spec) {
+        var address = reserveAddress(vm);
         LabApi.post(lab.apis(), "/api/v1/vms", spec.apply(address));
         lab.progress().say("VM " + vm + " created with address " + address);
         return new Guest(vm, address);

@@ -2,7 +2,6 @@ package dev.belay.decision.access;
 
 import dev.belay.model.ClusterImage;
 import dev.belay.model.KernelBoot;
-import dev.belay.model.NicSpec;
 import dev.belay.model.VmSpec;
 import java.util.Collection;
 import java.util.HashSet;
@@ -47,7 +46,7 @@ public final class SpecPermissions {
                 .or(() ->
                         denial(
                                 without(bridges(wish), known),
-                                "You need the operator role for all VMs to connect to a bridge that none of your VMs uses"));
+                                "You need the operator role for all VMs to connect to a bridge or VLAN that none of your VMs uses"));
     }
 
     private static Optional<Denial> denial(Set<HostResource> more, String why) {
@@ -93,8 +92,8 @@ public final class SpecPermissions {
 
     private static Set<HostResource> bridges(VmSpec spec) {
         return spec.nics().stream()
-                .map(NicSpec::bridge)
-                .map(bridge -> new HostResource("bridge", bridge))
+                .map(nic -> nic.bridge() + nic.vlan().map(id -> ":" + id).orElse(""))
+                .map(network -> new HostResource("bridge", network))
                 .collect(Collectors.toSet());
     }
 }

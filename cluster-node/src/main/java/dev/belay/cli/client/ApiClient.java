@@ -243,7 +243,12 @@ public final class ApiClient implements AutoCloseable {
     /** Opens an endless answer; the caller closes it. */
     public BufferedReader lines(String method, String path)
             throws IOException, InterruptedException {
-        var response = send(method, path, Optional.empty(), ENDLESS, BodyHandlers.ofInputStream());
+        return lines(method, path, Optional.empty());
+    }
+
+    public BufferedReader lines(String method, String path, Optional<Content> content)
+            throws IOException, InterruptedException {
+        var response = send(method, path, content, ENDLESS, BodyHandlers.ofInputStream());
         if (response.statusCode() != 200) {
             try (var body = response.body()) {
                 check(response.statusCode(), body.readAllBytes());

@@ -3,6 +3,7 @@ package dev.belay.cli.common;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
 import dev.belay.input.Progress;
+import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Duration;
@@ -62,21 +63,26 @@ public record Session(ApiClient client, boolean json, PrintWriter out, PrintWrit
             String method, String path, String name, String warning, String failure)
             throws IOException, InterruptedException {
         try (var lines = client.lines(method, path)) {
-            int reported = -1;
-            for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-                var step = Progress.parse(line);
-                if (step.error().isPresent()) {
-                    throw new CliException(failure + step.error().get(), "");
-                }
-                step.warning().ifPresent(text -> err.println(warning + text));
-                if (step.done()) {
-                    return Optional.of(step);
-                }
-                // A node repeats itself when there is nothing new.
-                if (step.percent() > reported) {
-                    reported = step.percent();
-                    report("%s: %d%%".formatted(name, reported));
-                }
+            return follow(lines, name, warning, failure);
+        }
+    }
+
+    public Optional<Progress> follow(
+            BufferedReader lines, String name, String warning, String failure) throws IOException {
+        int reported = -1;
+        for (var line = lines.readLine(); line != null; line = lines.readLine()) {
+            var step = Progress.parse(line);
+            if (step.error().isPresent()) {
+                throw new CliException(failure + step.error().get(), "");
+            }
+            step.warning().ifPresent(text -> err.println(warning + text));
+            if (step.done()) {
+                return Optional.of(step);
+            }
+            // A node repeats itself when there is nothing new.
+            if (step.percent() > reported) {
+                reported = step.percent();
+                report("%s: %d%%".formatted(name, reported));
             }
         }
         return Optional.empty();

@@ -46,11 +46,15 @@ public final class Target {
     private Optional<String> api = Optional.empty();
 
     @Option(
-            names = {"--lab", "--name"},
+            names = "--lab",
             paramLabel = "<lab>",
             scope = ScopeType.INHERIT,
             description = "Use the first node of this lab that responds")
     private Optional<String> lab = Optional.empty();
+
+    /** An alias of --lab, unless a command takes it for itself. */
+    @Option(names = "--name", scope = ScopeType.INHERIT, hidden = true)
+    private Optional<String> name = Optional.empty();
 
     @Option(
             names = "--json",
@@ -79,6 +83,17 @@ public final class Target {
     /** What a command does with the cluster's answer. */
     public interface Work {
         void run(Session session) throws IOException, InterruptedException;
+    }
+
+    /** Returns the value of --name, which then does not select a lab. Call before {@link #run}. */
+    public Optional<String> takeName() {
+        var given = name;
+        name = Optional.empty();
+        return given;
+    }
+
+    private Optional<String> lab() {
+        return lab.or(() -> name);
     }
 
     /** Runs {@code work}; what goes wrong is told on stderr. */
@@ -148,14 +163,12 @@ public final class Target {
     }
 
     private Optional<String> named() {
-        return lab.isPresent() ? Optional.empty() : api.or(() -> environment.get("BELAY_API"));
+        return lab().isPresent() ? Optional.empty() : api.or(() -> environment.get("BELAY_API"));
     }
 
     private PrintWriter printer(PrintWriter writer) {
         var options =
-                lab.map(name -> " --lab " + name)
-                                .or(() -> api.map(url -> " --api " + url))
-                                .orElse("")
+                lab().map(" --lab "::concat).or(() -> api.map(url -> " --api " + url)).orElse("")
                         + access.typed();
         return options.isEmpty() ? writer : new Suggestions(writer, options, json);
     }
@@ -168,11 +181,11 @@ public final class Target {
     }
 
     private List<URI> nodes() {
-        if (api.isPresent() && lab.isPresent()) {
+        if (api.isPresent() && lab().isPresent()) {
             throw new ParameterException(spec.commandLine(), "Use either --api or --lab, not both");
         }
-        if (lab.isPresent()) {
-            return labNodes(lab.get());
+        if (lab().isPresent()) {
+            return labNodes(lab().get());
         }
         boolean isLocal = isForThisMachine || isRootOfServer();
         var node = named().map(this::uri).or(() -> isLocal ? Optional.empty() : logins.last());

@@ -43,13 +43,13 @@ final class VmRestoreCommand extends VmSubcommand {
             names = "--as",
             paramLabel = "<name>",
             description =
-                    "Restore under this name, with new MAC addresses. Default: the original name")
+                    "Restore under this name, with new MAC addresses and a new UUID. Default: the original name")
     private Optional<String> as = Optional.empty();
 
     @Option(
             names = "--keep-macs",
             description =
-                    "With --as: keep the MAC addresses, for a guest whose network is bound to them")
+                    "With --as: keep the MAC addresses and the UUID, for a guest that is bound to them")
     private boolean keepMacs;
 
     @Option(
@@ -262,6 +262,7 @@ final class VmRestoreCommand extends VmSubcommand {
                             .formatted(file.orElseThrow(), String.join(", ", unused)),
                     "Edit a copy of the backup's vm.json, and keep the image of each mirrored disk.");
         }
+
         as.filter(name -> !name.equals(spec.path("name").asText()))
                 .ifPresent(name -> {
                     if (spec.path("cloudInit") instanceof ObjectNode cloudInit
@@ -270,6 +271,9 @@ final class VmRestoreCommand extends VmSubcommand {
                         cloudInit.put("instance", spec.path("name").asText());
                     }
                     spec.put("name", name);
+                    if (!keepMacs && !spec.path("uuid").asText("none").equals("none")) {
+                        spec.put("uuid", "auto");
+                    }
                     var config =
                             spec.at("/cloudInit/networkConfig").asText().toLowerCase(Locale.ROOT);
                     boolean isBound =

@@ -1,6 +1,7 @@
 package dev.belay.cli.vm;
 
 import dev.belay.cli.common.Target;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.ParentCommand;
 
@@ -9,6 +10,10 @@ abstract class VmSubcommand implements Callable<Integer> {
     @ParentCommand
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private VmCommand vm;
+
+    final Optional<String> takeName() {
+        return vm.target.takeName();
+    }
 
     final int run(Target.Work work) {
         return vm.target.run(work);

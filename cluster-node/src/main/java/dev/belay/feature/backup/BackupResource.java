@@ -14,7 +14,6 @@ import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.VmName;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
@@ -25,9 +24,6 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 final class BackupResource implements Resource {
     static final int MOST_KEPT = 10_000;
 
-    /** A backup first waits so long for the guest to freeze its file systems. */
-    private static final Duration FREEZING = Duration.ofSeconds(4);
-
     private final ClusterReader reader;
     private final Backups backups;
     private final Carrier carrier;
@@ -37,7 +33,7 @@ final class BackupResource implements Resource {
     BackupResource(ApiContext api, Backups backups) {
         this.reader = api.reader();
         this.backups = backups;
-        this.carrier = new Carrier(api.limits().patience().plus(FREEZING));
+        this.carrier = new Carrier(api.limits().patience().plus(FileSystemFreeze.ON_REQUEST));
 
         this.vms = VmResource.finder(api);
     }

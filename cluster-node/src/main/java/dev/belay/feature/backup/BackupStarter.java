@@ -17,6 +17,7 @@ import dev.belay.feature.vm.VmQueries;
 import dev.belay.http.Json;
 import dev.belay.input.Progress;
 import dev.belay.model.BackupOptions;
+import dev.belay.model.GuestSystem;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
@@ -73,11 +74,20 @@ record BackupStarter(
                 copies.stream()
                         .map(disks -> new BackupJob(order, disks, known.filter(_ -> !isUpdating)))
                         .toList();
-        var begun =
+        var started =
                 isStopped
                         ? first(jobs)
                         : new FileSystemFreeze(new VmQueries(reader, servers)::open, system)
-                                .around(vm, () -> first(jobs));
+                                .around(
+                                        vm,
+                                        options.series().equals(BackupOptions.DAILY.series()),
+                                        () -> first(jobs));
+        boolean usesVss = !isStopped && spec.guestAgent() && spec.system() == GuestSystem.WINDOWS;
+        var begun =
+                usesVss && !history.hasBackup(spec.name())
+                        ? started.thenApply(outcome ->
+                                FileSystemFreeze.withWarning(outcome, FileSystemFreeze.VSS_WARNING))
+                        : started;
         return isUpdating && order.keep() > 0
                 ? begun.thenApply(outcome ->
                         FileSystemFreeze.withWarning(outcome, BackupWriter.RETENTION_PAUSED))

@@ -30,8 +30,11 @@ import org.apache.pekko.util.ByteString;
 record FileSystemFreeze(
         BiFunction<VmState.Present, GuestDoor, CompletionStage<Reply<GuestStreams>>> doors,
         ActorSystem<?> system) {
-    /** The guest's server gives up then, too. */
-    private static final Duration BEGINS_WITHIN = Duration.ofSeconds(4);
+    /** A client's request times out after 30 s, so it cannot wait as long as a schedule. */
+    static final Duration ON_REQUEST = Duration.ofSeconds(15);
+
+    static final String VSS_WARNING =
+            "by default, the Windows guest agent reports each freeze as a full backup, which breaks the guest's own differential backups, such as those of SQL Server. To prevent that, set the registry value VssOption to 5 (see docs/windows.md)";
 
     /**
      * What keeps the file systems frozen.
@@ -44,7 +47,11 @@ record FileSystemFreeze(
      * @param backup returns when its moment is taken
      */
     CompletionStage<Reply<GuestStreams>> around(
-            VmState.Present vm, Supplier<CompletionStage<Reply<GuestStreams>>> backup) {
+            VmState.Present vm,
+            boolean isScheduled,
+            Supplier<CompletionStage<Reply<GuestStreams>>> backup) {
+        var needed = vm.vm().spec().system().freezeTimeout();
+        var timeout = isScheduled || needed.compareTo(ON_REQUEST) < 0 ? needed : ON_REQUEST;
         if (!vm.vm().spec().guestAgent()) {
             return backup.get();
         }
@@ -54,7 +61,7 @@ record FileSystemFreeze(
         return doors.apply(vm, GuestDoor.FILES)
                 .toCompletableFuture()
                 .copy()
-                .orTimeout(BEGINS_WITHIN.toMillis(), TimeUnit.MILLISECONDS)
+                .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
                 .exceptionally(_ -> Reply.conflict("the guest agent did not respond in time"))
                 .thenCompose(opened ->
                         switch (opened) {

@@ -27,7 +27,7 @@ public final class AddressConflicts {
     }
 
     private static Stream<String> shared(NicSpec own, NicSpec other) {
-        if (!own.bridge().equals(other.bridge())) {
+        if (!own.bridge().equals(other.bridge()) || !own.vlan().equals(other.vlan())) {
             return Stream.of();
         }
         return own.address().filter(_ -> own.address().equals(other.address())).stream()
@@ -40,7 +40,6 @@ public final class AddressConflicts {
                 spec.nics().stream(),
                 spec.nics().stream()
                         .limit(1)
-                        .map(nic ->
-                                new NicSpec(nic.bridge(), nic.mac(), spec.cloudNetwork().ip())));
+                        .map(nic -> nic.withAddress(spec.cloudNetwork().ip())));
     }
 }

@@ -3,7 +3,9 @@ package dev.belay.feature.vm;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.RequestBody;
 import dev.belay.model.VmSpec;
+import dev.belay.spec.SpecFields;
 import dev.belay.spec.SpecParser;
+import java.util.ArrayList;
 import java.util.List;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 
@@ -27,6 +29,28 @@ final class SpecBody {
             case SpecParser.Invalid(var faults) ->
                     throw RequestBody.invalid(Code.INVALID_SPEC, faults);
         };
+    }
+
+    /**
+     * Like {@link #specs}. A specification with every field was written by Belay, for a backup or
+     * {@code vm show}, and describes an existing VM. That must not get the hardware of a new one.
+     */
+    static Specs toCreate(HttpEntity.Strict body) {
+        var specs = specs(body);
+        var objects =
+                SpecParser.objects(
+                                RequestBody.text(body, A_SPEC),
+                                RequestBody.syntax(body.getContentType()))
+                        .toList();
+        var all = new ArrayList<VmSpec>();
+        for (int k = 0; k < specs.all().size(); k++) {
+            var spec = specs.all().get(k);
+            all.add(
+                    SpecFields.names().stream().allMatch(objects.get(k)::has)
+                            ? spec.withHardware(spec.hardware().withoutDefaults())
+                            : spec);
+        }
+        return new Specs(all, specs.several());
     }
 
     /** Whether one of the specifications in the body has a value for that field. */

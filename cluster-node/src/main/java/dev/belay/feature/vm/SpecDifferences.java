@@ -38,7 +38,9 @@ final class SpecDifferences {
     }
 
     /** Takes what the specification leaves open from the VM: it was chosen when that was made. */
-    private static VmSpec settled(VmSpec wish, VmSpec vm) {
+    private static VmSpec settled(VmSpec requested, VmSpec vm) {
+        var wish =
+                requested.withSettled(requested.hardware().settled(vm.hardware(), vm.hardware()));
         var made = vm.disks();
         return wish.withScreen(wish.screen().or(vm::screen))
                 .withDefaultVapicOf(vm)

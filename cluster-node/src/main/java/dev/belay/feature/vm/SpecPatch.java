@@ -96,9 +96,12 @@ record SpecPatch(
                                             .map(DiskSpec::name)
                                             .collect(Collectors.joining(", "))));
         }
-        if (known.get().isFlash()) {
+        if (known.get().isInternal()) {
             throw refusal(
-                    "disk '%s' is the UEFI flash memory and cannot be resized".formatted(disk));
+                    "disk '%s' is the %s and cannot be resized"
+                            .formatted(
+                                    disk,
+                                    known.get().isTpm() ? "TPM's state" : "UEFI flash memory"));
         }
         if (!known.get().kind().isMade()) {
             throw refusal(

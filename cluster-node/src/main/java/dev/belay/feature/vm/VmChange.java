@@ -85,8 +85,9 @@ record VmChange(VmCreation creation) {
         return wish;
     }
 
-    CompletionStage<HttpResponse> of(Present vm, VmSpec wish) {
+    CompletionStage<HttpResponse> of(Present vm, VmSpec requested) {
         var now = vm.vm().spec();
+        var wish = new NewHardware(creation.reader()).forChange(requested, now);
         return examined(vm.vm(), wish)
                 .thenCompose(make -> withMedia(vm, make))
                 .thenCompose(make ->

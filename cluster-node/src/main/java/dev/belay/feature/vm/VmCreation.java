@@ -80,7 +80,8 @@ record VmCreation(
         var disks = OldDisks.of(query);
         boolean start = query.flag("start", true);
         boolean ifMissing = query.flag("ifMissing", false);
-        var specs = withImages(disks.known(SpecBody.specs((HttpEntity.Strict) request.entity())));
+        var specs =
+                withImages(disks.known(SpecBody.toCreate((HttpEntity.Strict) request.entity())));
         var theirs = caller.theirs(reader);
         specs.all().forEach(spec -> caller.mustBeAllowed(spec, Optional.empty(), theirs));
         disks.from().ifPresent(caller::mustBeFor);
@@ -113,7 +114,19 @@ record VmCreation(
         return plans.thenCompose(all ->
                 specs.several()
                         ? makeAll(all, start, disks).thenApply(made -> Answers.json(201, made))
-                        : makeOne(all.getFirst(), start, ifMissing, disks));
+                        : makeOne(specs.all().getFirst(), all.getFirst(), start, ifMissing, disks));
+    }
+
+    /** Checks VMs that another feature describes. */
+    CompletionStage<List<Plan>> planAll(List<VmSpec> wished) {
+        refuseTooMany(wished);
+        var specs = new SpecBody.Specs(wished, wished.size() > 1);
+        return all(wished, spec -> naming(spec, specs, () -> plan(spec, wished, false)));
+    }
+
+    CompletionStage<List<VmView>> createStopped(List<VmSpec> wished) {
+        var none = OldDisks.of(new Query(Map.of()));
+        return planAll(wished).thenCompose(plans -> makeAll(plans, false, none));
     }
 
     private SpecBody.Specs withImages(SpecBody.Specs wished) {
@@ -181,7 +194,9 @@ record VmCreation(
     /** A new VM has a screen, unless its user wants none or a node is too old to know of any. */
     private VmSpec withUsualHardware(VmSpec spec) {
         boolean areKnown = reader.version() >= SCREENS_SINCE;
-        return spec.withScreen(spec.screen().or(() -> Optional.of(true).filter(_ -> areKnown)))
+        return new NewHardware(reader)
+                .forNewVm(spec)
+                .withScreen(spec.screen().or(() -> Optional.of(true).filter(_ -> areKnown)))
                 .withVapic(
                         spec.vapic()
                                 .or(() ->
@@ -288,7 +303,7 @@ record VmCreation(
     // --- One -----------------------------------------------------------------------------------
 
     private CompletionStage<HttpResponse> makeOne(
-            Plan plan, boolean start, boolean ifMissing, OldDisks disks) {
+            VmSpec requested, Plan plan, boolean start, boolean ifMissing, OldDisks disks) {
         return switch (plan) {
             case Keep(var vm) -> CompletableFuture.completedFuture(Answers.json(200, view(vm)));
             case Make make ->
@@ -300,7 +315,7 @@ record VmCreation(
                                             Location.create(
                                                     Uri.create("/api/v1/vms/" + view.name()))))
                             .exceptionallyCompose(
-                                    thrown -> madeMeanwhile(make, thrown, ifMissing, disks));
+                                    thrown -> madeMeanwhile(requested, thrown, ifMissing, disks));
         };
     }
 
@@ -309,16 +324,17 @@ record VmCreation(
      * request.
      */
     private CompletionStage<HttpResponse> madeMeanwhile(
-            Make make, Throwable thrown, boolean ifMissing, OldDisks disks) {
+            VmSpec requested, Throwable thrown, boolean ifMissing, OldDisks disks) {
         boolean taken =
                 Failures.unwrap(thrown) instanceof ProblemException e
                         && e.problem().code() == Code.NAME_TAKEN;
         return taken
-                ? shown(make.spec().name())
+                ? shown(requested.name())
                         .thenCompose(there ->
                                 there.isPresent()
                                         ? makeOne(
-                                                keep(there.get(), make.spec(), ifMissing),
+                                                requested,
+                                                keep(there.get(), requested, ifMissing),
                                                 false,
                                                 ifMissing,
                                                 disks)

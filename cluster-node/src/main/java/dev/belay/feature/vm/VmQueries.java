@@ -153,6 +153,9 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                         Reply.conflict(refusal.orElse("VM '%s' is not running".formatted(name))))
                 : servers.open(
                         right.get().server(),
-                        replyTo -> new ServerDesk.OpenGuest(name, door, replyTo));
+                        replyTo -> new ServerDesk.OpenGuest(name, door, replyTo),
+                        door == GuestDoor.FILES
+                                ? vm.vm().spec().system().freezeTimeout()
+                                : Duration.ZERO);
     }
 }

@@ -81,6 +81,10 @@ public final class VmResource {
         this.changes = new VmChange(creation);
     }
 
+    VmCreation creation() {
+        return creation;
+    }
+
     /** Each request gets an instance for its caller. */
     static void register(ApiContext api, RouteTable routes) {
         Function<HttpRequest, VmResource> vms = request -> new VmResource(api, Caller.of(request));

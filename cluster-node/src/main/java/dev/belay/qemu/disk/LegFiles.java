@@ -49,7 +49,7 @@ public final class LegFiles {
         this.marks = new LegMarks(paths);
         this.images = new QemuImg(settings);
         this.uefi = settings.uefi();
-        this.made = new NewLegs(paths, marks, images);
+        this.made = new NewLegs(paths, marks, images, ImportedDisks.of(settings));
         this.earlier = new EarlierLegs(paths, marks, this::settle);
     }
 

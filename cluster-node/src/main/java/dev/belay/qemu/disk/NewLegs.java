@@ -25,8 +25,10 @@ final class NewLegs {
     private final LegPaths paths;
     private final LegMarks marks;
     private final QemuImg images;
+    private final ImportedDisks imported;
 
-    NewLegs(LegPaths paths, LegMarks marks, QemuImg images) {
+    NewLegs(LegPaths paths, LegMarks marks, QemuImg images, ImportedDisks imported) {
+        this.imported = imported;
         this.paths = paths;
         this.marks = marks;
         this.images = images;
@@ -77,7 +79,7 @@ final class NewLegs {
         // Whole or not at all: a copy that was cut short never gets the leg's name.
         var fresh = LegPaths.unfinished(leg);
         Files.deleteIfExists(fresh);
-        if (disk.path().isPresent()) {
+        if (disk.path().isPresent() && !imported.link(vm, disk, fresh)) {
             copy(disk, disk.path().get(), fresh);
         }
         enlarge(fresh, disk);

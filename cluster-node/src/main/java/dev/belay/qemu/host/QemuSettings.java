@@ -69,6 +69,12 @@ public record QemuSettings(
         return leash.resolveSibling("belay-seek.so");
     }
 
+    /** The TPM emulator next to QEMU, or else the one on the PATH. */
+    public Path swtpm() {
+        var bundled = system.resolveSibling("swtpm");
+        return Files.isExecutable(bundled) ? bundled : program("", "swtpm");
+    }
+
     public boolean prefersKvm() {
         return accel.startsWith("kvm");
     }

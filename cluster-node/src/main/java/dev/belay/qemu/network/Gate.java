@@ -19,6 +19,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -65,6 +67,7 @@ public final class Gate {
      */
     private final Map<String, Boolean> comparedOnly = new ConcurrentHashMap<>();
 
+    private final Map<String, Ipv6Rule> ipv6 = new ConcurrentHashMap<>();
     private final Map<String, ClosingAtExit> closings = new ConcurrentHashMap<>();
 
     private final AtomicBoolean renewalWanted = new AtomicBoolean();
@@ -256,6 +259,29 @@ public final class Gate {
         }
     }
 
+    /** Applies while the tap lets out only what is compared, also if that begins later. */
+    public void setIpv6(String tap, Ipv6Rule rule) {
+        changing.lock();
+        try {
+            var before = ipv6.getOrDefault(tap, Ipv6Rule.DROP);
+            ipv6.put(tap, rule);
+            // The rules of an adopted tap are unknown, but one that holds IPv6 is in lockstep.
+            if (before == rule || !(guards(tap, true) || before == Ipv6Rule.HOLD)) {
+                return;
+            }
+            var result = nft(chains(List.of(tap)));
+            if (!result.ok()) {
+                ipv6.put(tap, before);
+                throw new HypervisorException(
+                        "Cannot change the IPv6 rules of the VM's packet filter: "
+                                + result.complaint(),
+                        true);
+            }
+        } finally {
+            changing.unlock();
+        }
+    }
+
     /** Opens the taps until the deadline, and returns once the kernel knows. */
     public void openNow(Collection<String> taps, long deadline) {
         if (taps.isEmpty()) {
@@ -362,8 +388,13 @@ public final class Gate {
 
     /** IPv4 with a VLAN tag is not compared either, and its type is that of the tag. */
     private String noOther(String tap) {
-        return "add rule netdev %s %s ether type != ip ether type != arp ether type != %s counter drop\n"
-                .formatted(table, tap, RARP);
+        return Stream.concat(
+                        ipv6.getOrDefault(tap, Ipv6Rule.DROP).rules().stream(),
+                        Stream.of(
+                                "ether type != ip ether type != arp ether type != %s counter drop"
+                                        .formatted(RARP)))
+                .map(rule -> "add rule netdev %s %s %s\n".formatted(table, tap, rule))
+                .collect(Collectors.joining());
     }
 
     /** Forgets the taps; to be called when they are gone or nobody can send through them. */
@@ -374,6 +405,7 @@ public final class Gate {
             for (var tap : taps) {
                 deadlines.remove(tap);
                 comparedOnly.remove(tap);
+                ipv6.remove(tap);
                 // Either may be gone with the tap, depending on the kernel.
                 open.remove(List.of(tap));
                 open.deleteChain(tap);
@@ -389,6 +421,7 @@ public final class Gate {
         try {
             deadlines.clear();
             comparedOnly.clear();
+            ipv6.clear();
             nft("add table netdev %1$s\ndelete table netdev %1$s\n".formatted(table));
         } finally {
             changing.unlock();

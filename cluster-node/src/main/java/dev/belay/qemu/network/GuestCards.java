@@ -5,7 +5,9 @@ import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -19,6 +21,11 @@ public final class GuestCards {
 
     private GuestCards() {}
 
+    public static void join(String tap, NicSpec nic) {
+        Taps.join(VlanPort.portOf(tap, nic), nic.bridge());
+        VlanPort.allowOnBridge(tap, nic);
+    }
+
     /**
      * Blocks shortly.
      *
@@ -27,16 +34,23 @@ public final class GuestCards {
      */
     public static Optional<String> mend(List<String> taps, List<NicSpec> cards) {
         for (var k = 0; k < cards.size(); k++) {
-            var trouble = mend(taps.get(k), cards.get(k).bridge());
+            var trouble = mend(taps.get(k), cards.get(k));
             if (trouble.isPresent()) {
                 return trouble;
             }
         }
         return ServerFirewall.trouble(
-                cards.stream().map(NicSpec::bridge).collect(Collectors.toSet()));
+                        cards.stream().map(NicSpec::bridge).collect(Collectors.toSet()))
+                .or(() ->
+                        IntStream.range(0, cards.size())
+                                .filter(k -> cards.get(k).vlan().isPresent())
+                                .mapToObj(k -> Set.of(VlanPort.bridge(taps.get(k))))
+                                .flatMap(bridge -> ServerFirewall.trouble(bridge).stream())
+                                .findFirst());
     }
 
-    private static Optional<String> mend(String tap, String bridge) {
+    private static Optional<String> mend(String tap, NicSpec nic) {
+        var bridge = nic.bridge();
         if (!Taps.exists(tap)) {
             return Optional.of(
                     "its tap device %s was deleted on the server, so the VM is unreachable. Stop and start the VM"
@@ -48,8 +62,11 @@ public final class GuestCards {
                             .formatted(bridge));
         }
         try {
-            if (!Taps.isJoined(tap, bridge)) {
-                Taps.join(tap, bridge);
+            if (nic.vlan().isPresent() && !VlanPort.isIntact(tap)) {
+                VlanPort.configure(tap, nic);
+            }
+            if (!Taps.isJoined(VlanPort.portOf(tap, nic), bridge)) {
+                join(tap, nic);
                 log.warn(
                         "{} was detached from or misconfigured for bridge {} and has been reattached",
                         tap,

@@ -19,6 +19,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The taps between guests and the server's bridges. Blocks shortly. */
@@ -153,7 +154,7 @@ public final class Taps {
         return number(device, "ifindex");
     }
 
-    private static int mtu(String device) throws IOException {
+    static int mtu(String device) throws IOException {
         return number(device, "mtu");
     }
 
@@ -188,7 +189,12 @@ public final class Taps {
 
     /** Those that are there. Also while others take over, so it is not left to {@code ip}. */
     public static void delete(List<String> taps) {
-        for (var tap : taps) {
+        // The tap goes last, so that whoever finds it missing has nothing left to delete.
+        var devices =
+                Stream.concat(
+                        taps.stream().flatMap(tap -> VlanPort.devicesOf(tap).stream()),
+                        taps.stream());
+        for (var tap : devices.toList()) {
             try {
                 var error = change(link(DELETE_LINK, index(tap), 0));
                 if (error != 0 && error != NO_SUCH_DEVICE) {

@@ -7,9 +7,9 @@ import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.ReplicaFiles;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -24,8 +24,11 @@ final class ColoCards {
     private final int nics;
     private final ReplicaFiles files;
 
-    /** Cards of a guest that was a secondary's: a filter translates its connections' numbers. */
-    private final Set<Integer> rewritten = new HashSet<>();
+    /**
+     * By NIC, the first existing filter whose output has to be compared: the rewriter of a former
+     * secondary, or else the one that injects tickets. Output passes the filters last to first.
+     */
+    private final Map<Integer, String> before = new HashMap<>();
 
     ColoCards(PairQmp qmp, PairAddress at, int nics, ReplicaFiles files) {
         this.qmp = qmp;
@@ -54,7 +57,9 @@ final class ColoCards {
     void prepare() {
         for (var nic = 0; nic < nics; nic++) {
             if (qmp.hasObject(PairCommand.rewriter(nic))) {
-                rewritten.add(nic);
+                before.put(nic, PairCommand.rewriter(nic));
+            } else if (qmp.hasObject(HeldIpv6.filter(nic))) {
+                before.put(nic, HeldIpv6.filter(nic));
             }
         }
         onEach(nic ->
@@ -146,8 +151,8 @@ final class ColoCards {
                         .put("queue", queue)
                         .put(direction, chardev + nic)
                         .put("vnet_hdr_support", true);
-        if (rewritten.contains(nic)) {
-            arguments.put("insert", "before").put("position", "id=" + PairCommand.rewriter(nic));
+        if (before.containsKey(nic)) {
+            arguments.put("insert", "before").put("position", "id=" + before.get(nic));
         }
         return object(type, id + nic, arguments);
     }

@@ -8,6 +8,7 @@ import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.ReplicaFiles;
+import dev.belay.qemu.replica.TpmSaver;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -33,6 +34,7 @@ public final class ColoPrimary {
     private final int nics;
     private final int disks;
     private final ReplicaFiles files;
+    private final TpmSaver tpm;
 
     public ColoPrimary(Replica replica, PairQmp qmp, PairState state) {
         this.qmp = qmp;
@@ -42,6 +44,7 @@ public final class ColoPrimary {
         this.nics = replica.manifest().spec().nics().size();
         this.disks = replica.manifest().spec().disks().size();
         this.files = replica.files();
+        this.tpm = replica.tpm();
     }
 
     /**
@@ -110,7 +113,7 @@ public final class ColoPrimary {
                         .toList();
         if (!copies.isEmpty()) {
             qmp.run("stop");
-            copies.forEach(this::drop);
+            tpm.pauseDuring(() -> copies.forEach(this::drop));
         }
     }
 

@@ -11,7 +11,6 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.pair.PairQmp.Command;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Manifest;
-import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;
@@ -32,6 +31,7 @@ public final class ColoRaise {
     private final PairAddress at;
     private final Epoch secondary;
     private final ColoCards cards;
+    private final HeldIpv6 heldIpv6;
     private final int disks;
     private final DiskCopies copies;
     private final MemoryCopy memory;
@@ -39,16 +39,13 @@ public final class ColoRaise {
     private final Runnable checkAborted;
     private final RaiseNews news;
 
-    public ColoRaise(
-            QemuSettings settings,
-            Replica replica,
-            PairQmp qmp,
-            PairState state,
-            Runnable checkAborted,
-            RaiseNews news) {
+    public ColoRaise(QemuSettings settings, PairHalf half, Runnable checkAborted, RaiseNews news) {
+        var replica = half.replica();
+        var state = half.state();
+        this.heldIpv6 = half.heldIpv6();
         this.settings = settings;
         this.manifest = replica.manifest();
-        this.qmp = qmp;
+        this.qmp = half.qmp();
         this.at = state.at();
         this.secondary = state.partner().epoch();
         this.cards = new ColoCards(qmp, at, manifest.spec().nics().size(), replica.files());
@@ -100,7 +97,8 @@ public final class ColoRaise {
     }
 
     /** Whatever need not wait until the guest is paused, which its clients notice. */
-    private void prepare() {
+    private void prepare() throws IOException {
+        heldIpv6.start();
         cards.prepare();
         written.check();
     }
@@ -160,14 +158,20 @@ public final class ColoRaise {
     }
 
     private Stream<Command> onBoth(int k) {
-        var replication = PairCommand.replication(k, secondary);
         var quorum = PairCommand.quorum(k, secondary);
-        return Stream.concat(
-                Stream.of(
-                        new Command("blockdev-add", PairCommand.replicationNode(k, secondary)),
-                        new Command(
-                                "blockdev-add", PairCommand.quorumNode(k, secondary, replication)),
-                        PairQmp.reopened(k, quorum)),
-                RollingBitmaps.create(quorum));
+        var nodes =
+                manifest.spec().disks().get(k).isTpm()
+                        ? Stream.of(
+                                PairCommand.quorumNode(
+                                        k, secondary, PairCommand.remote(k, secondary)))
+                        : Stream.of(
+                                PairCommand.replicationNode(k, secondary),
+                                PairCommand.quorumNode(
+                                        k, secondary, PairCommand.replication(k, secondary)));
+        return Stream.of(
+                        nodes.map(node -> new Command("blockdev-add", node)),
+                        Stream.of(PairQmp.reopened(k, quorum)),
+                        RollingBitmaps.create(quorum))
+                .flatMap(commands -> commands);
     }
 }

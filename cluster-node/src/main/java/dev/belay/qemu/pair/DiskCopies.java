@@ -111,9 +111,11 @@ final class DiskCopies {
         }
         legs().forEach(leg -> bitmaps.put(leg, qmp.bitmaps(leg)));
         // QEMU does not repeat a write to UEFI's flash that failed, so a bitmap may have missed it.
+        // The TPM's disk is also written while the guest is paused. Both are tiny.
         refilling =
                 disks.stream()
-                        .filter(k -> noted.isPresent() && !manifest.spec().disks().get(k).isFlash())
+                        .filter(k ->
+                                noted.isPresent() && !manifest.spec().disks().get(k).isInternal())
                         .toList();
         for (var k : disks) {
             checkAborted.run();

@@ -2,6 +2,7 @@ package dev.belay.qemu.pair;
 
 import dev.belay.decision.CopyStage;
 import dev.belay.qemu.disk.LegSums;
+import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Manifest;
@@ -76,11 +77,11 @@ public final class DiskVerification {
         long bytes = 0;
         int damaged = 0;
         try (var local =
-                        new NbdClient(
+                        NbdClient.open(
                                 settings.nbdAddress(),
                                 manifest.nbdPort(),
                                 QemuCommand.export(manifest.spec(), k, manifest.right().epoch()));
-                var peer = NbdClient.toPeer(half, k)) {
+                var peer = half.openPeerDisk(k)) {
             for (var range : ranges) {
                 for (long at = range.from();
                         at < range.end() && damaged < MOST_COUNTED;

@@ -4,6 +4,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.os.DurableFile;
 import dev.belay.qemu.disk.LegPaths;
+import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.ReplicaFiles;
@@ -54,7 +55,7 @@ public record FlushCounter(ReplicaFiles files, Epoch peer) {
     /** Call it after a successful flush of the peer's disk. */
     void increment(PairAddress at) throws IOException {
         long next = count() + 1;
-        try (var export = new NbdClient(at.host(), at.disks(), NAME)) {
+        try (var export = NbdClient.open(at.host(), at.disks(), NAME)) {
             export.write(0, ByteBuffer.allocate(SIZE).putLong(peer.value()).putLong(next).array());
             export.flush();
         } catch (NbdClient.UnknownExport _) {
@@ -71,7 +72,7 @@ public record FlushCounter(ReplicaFiles files, Epoch peer) {
             if (expected == 0) {
                 return true;
             }
-            try (var export = new NbdClient(at.host(), at.disks(), NAME)) {
+            try (var export = NbdClient.open(at.host(), at.disks(), NAME)) {
                 var stored = ByteBuffer.wrap(export.read(0, SIZE));
                 if (stored.getLong() == peer.value() && stored.getLong() >= expected) {
                     return true;

@@ -269,6 +269,11 @@ public final class PairCommand {
                                     settings.nbdAddress(),
                                     port,
                                     QemuCommand.export(spec, k, epoch))));
+            if (disk.isTpm()) {
+                // The node writes this disk at any time, which replication does not survive.
+                line.addAll(QemuCommand.top(k, QemuCommand.leg(k, epoch)));
+                continue;
+            }
             line.addAll(
                     node(
                             overlay(

@@ -5,9 +5,11 @@ import dev.belay.model.PairPurpose;
 import dev.belay.os.BootClock;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.LegFiles;
+import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.network.Gate;
 import dev.belay.qemu.replica.GuestWeight;
+import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.LockstepFigures;
@@ -51,6 +53,7 @@ public final class PairHalf {
     private final PairVouching vouching;
     private final PartnerLoss loss;
     private final PairEvents events;
+    private final HeldIpv6 heldIpv6;
     private final CompletableFuture<Void> following = new CompletableFuture<>();
     private volatile PairState state;
     private volatile boolean diskStandsStill;
@@ -82,6 +85,7 @@ public final class PairHalf {
         }
         this.loss = new PartnerLoss(this, legs, gate, tell);
         this.events = new PairEvents(this, loss);
+        this.heldIpv6 = new HeldIpv6(replica, qmp, gate);
         this.checkpoints = new Checkpoints(settings.pairs().checkpointDelay());
         this.governor = new Governor(replica, qmp, settings.pairs(), state, checkpoints);
         this.watch = new PairWatch(this, settings.pairs(), governor, tell);
@@ -116,6 +120,21 @@ public final class PairHalf {
     /** How this half takes over if it is a secondary. */
     public Takeover takeover() {
         return takeover;
+    }
+
+    public HeldIpv6 heldIpv6() {
+        return heldIpv6;
+    }
+
+    /** Opens the copy of a disk that the mirror or secondary holds. */
+    NbdClient openPeerDisk(int k) throws IOException {
+        var at = state.at();
+        return NbdClient.open(
+                at.host(),
+                at.disks(),
+                at.isMirror()
+                        ? QemuCommand.export(replica.manifest().spec(), k, state.partner().epoch())
+                        : PairCommand.door(k));
     }
 
     public Checkpoints checkpoints() {
@@ -214,6 +233,10 @@ public final class PairHalf {
 
     /** Ends a raise. Fails if the other half was lost on the way. */
     public void joined(PairState.Stage stage) throws IOException {
+        if (stage != PairState.Stage.MOVED) {
+            // Pausing the guest did not stop the node's own writes, so the peer may lack one.
+            replica.tpm().saveAgain();
+        }
         to(stage);
         closeAtExitIfLeading();
         loss.checkRaise();
@@ -249,6 +272,9 @@ public final class PairHalf {
     /** Makes the replica an ordinary one again, without a partner. */
     public void over() throws IOException {
         leave();
+        if (!state.isSecondary() && state.at().purpose() == PairPurpose.LOCKSTEP) {
+            heldIpv6.stop();
+        }
         PairState.forget(replica.files());
         replica.becomes(new PairRole.Alone(), null);
     }

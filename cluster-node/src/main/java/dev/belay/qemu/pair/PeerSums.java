@@ -4,6 +4,7 @@ import dev.belay.model.PairAddress;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.LegSums;
+import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.Manifest;
 import java.io.IOException;
@@ -114,6 +115,6 @@ final class PeerSums {
     }
 
     private NbdClient open(int k) throws IOException {
-        return new NbdClient(at.host(), at.disks(), PairCommand.sums(k));
+        return NbdClient.open(at.host(), at.disks(), PairCommand.sums(k));
     }
 }

@@ -1,6 +1,7 @@
 package dev.belay.qemu.pair;
 
 import dev.belay.os.Waiting;
+import dev.belay.qemu.disk.NbdClient;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collections;
@@ -79,7 +80,7 @@ final class RollingBitmaps {
 
     /** Whether every write that ended before this call is durable on the peer. */
     private static boolean flushed(PairHalf half, int k) throws IOException {
-        try (var peer = NbdClient.toPeer(half, k)) {
+        try (var peer = half.openPeerDisk(k)) {
             peer.flush();
         } catch (NbdClient.DiskError e) {
             // Linux reports lost writes only once, so the guest's own flush may succeed.

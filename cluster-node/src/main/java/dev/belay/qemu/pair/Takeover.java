@@ -167,6 +167,7 @@ public final class Takeover {
         var above = prepare(laps);
         openOutput.take();
         above.release();
+        replica.tpm().tookOver();
         // The benchmark reads it: on the way to the arbiter's report this would seem later.
         log.info("{} is now serving clients", replica.right());
         laps.lap("unblocked network output and resumed the guest");
@@ -312,7 +313,7 @@ public final class Takeover {
         }
 
         private Stream<DiskSpec> disks(IntPredicate which) {
-            return IntStream.range(0, disks).filter(which).mapToObj(spec.disks()::get);
+            return spec.checkpointedDisks().stream().filter(which::test).map(spec.disks()::get);
         }
 
         /** One that panicked or waits for a disk does nothing. */

@@ -39,11 +39,11 @@ public final class UnflushedOverlays {
     /** Makes all past writes durable, and lets future flushes through. May be repeated. Blocks. */
     static void end(Replica replica, LegPaths paths, PairQmp qmp) throws IOException {
         var spec = replica.manifest().spec();
-        if (spec.disks().isEmpty() || Files.notExists(replica.files().unflushed())) {
+        if (spec.checkpointedDisks().isEmpty() || Files.notExists(replica.files().unflushed())) {
             return;
         }
         var overlays = new LinkedHashMap<String, Path>();
-        for (int k = 0; k < spec.disks().size(); k++) {
+        for (int k : spec.checkpointedDisks()) {
             overlays.put(
                     "hidden" + k,
                     paths.hidden(spec.name(), spec.disks().get(k), replica.right().epoch()));

@@ -35,9 +35,12 @@ final class GuestAgent implements AutoCloseable {
 
     private final SocketChannel channel;
     private final QmpLines lines;
+    private final Duration greeting;
     private final Duration limit;
+    private volatile boolean greeted;
 
-    private GuestAgent(SocketChannel channel, Duration limit) {
+    private GuestAgent(SocketChannel channel, Duration greeting, Duration limit) {
+        this.greeting = greeting;
         this.limit = limit;
         this.channel = channel;
         this.lines = new QmpLines(channel, LONGEST_LINE);
@@ -52,17 +55,33 @@ final class GuestAgent implements AutoCloseable {
      * @param limit of the whole talk
      */
     static GuestAgent meet(Path socket, Duration limit) throws IOException {
+        return meet(socket, limit, limit);
+    }
+
+    /**
+     * @param greeting the time for the agent's first answer
+     */
+    static GuestAgent meet(Path socket, Duration greeting, Duration limit) throws IOException {
         var channel = SocketChannel.open(StandardProtocolFamily.UNIX);
-        var agent = new GuestAgent(channel, limit);
+        var agent = new GuestAgent(channel, greeting, limit);
         CompletableFuture.delayedExecutor(limit.toMillis(), TimeUnit.MILLISECONDS)
                 .execute(agent::close);
+        CompletableFuture.delayedExecutor(greeting.toMillis(), TimeUnit.MILLISECONDS)
+                .execute(agent::closeUnlessGreeted);
         try {
             channel.connect(UnixDomainSocketAddress.of(socket));
             agent.greet();
+            agent.greeted = true;
             return agent;
         } catch (IOException | RuntimeException e) {
             agent.close();
             throw e;
+        }
+    }
+
+    private void closeUnlessGreeted() {
+        if (!greeted) {
+            close();
         }
     }
 
@@ -157,7 +176,8 @@ final class GuestAgent implements AutoCloseable {
                 return JSON.readTree(line);
             }
         } catch (AsynchronousCloseException e) {
-            throw new IOException("no response within " + limit.toSeconds() + " s", e);
+            throw new IOException(
+                    "no response within " + (greeted ? limit : greeting).toSeconds() + " s", e);
         }
         throw new IOException("connection closed");
     }

@@ -1,5 +1,6 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.model.GuestSystem;
 import dev.belay.os.Waiting;
 import java.io.IOException;
 import java.time.Duration;
@@ -32,6 +33,9 @@ final class GuestClock {
 
     /** People are told of a clock that has lost so much. */
     private static final Duration WORTH_TELLING = Duration.ofSeconds(1);
+
+    /** Kerberos tolerates five minutes, and time zones differ by more. */
+    private static final Duration FAR_AHEAD = Duration.ofMinutes(4);
 
     private final Replica replica;
     private final AtomicBoolean kept = new AtomicBoolean();
@@ -121,8 +125,7 @@ final class GuestClock {
                 agent.thaw();
                 log.warn("{}: thawed file systems that had been left frozen", replica.right());
             }
-            // A guest that is ahead knows the time from somewhere else.
-            if (agent.time().isBefore(Instant.now())) {
+            if (isWrong(replica.manifest().spec().system(), agent.time(), Instant.now())) {
                 agent.setTime(Instant.now());
             }
             corrected(before);
@@ -137,6 +140,15 @@ final class GuestClock {
             failedBefore = true;
             return false;
         }
+    }
+
+    /**
+     * A guest that is ahead knows the time from somewhere else, unless it is Windows and has read
+     * its hardware clock in the wrong time zone.
+     */
+    static boolean isWrong(GuestSystem system, Instant guest, Instant now) {
+        return guest.isBefore(now)
+                || (system == GuestSystem.WINDOWS && guest.isAfter(now.plus(FAR_AHEAD)));
     }
 
     private synchronized long behindNow() {

@@ -3,6 +3,8 @@ package dev.belay.qemu.replica;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.CpuIdentity;
+import dev.belay.model.CpuLevel;
+import dev.belay.os.Sha256;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
@@ -12,12 +14,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** The accelerator and CPU that QEMU really gives a guest on this server. */
 public record GuestCpu(String accelerator, CpuIdentity identity) {
+    /** QEMU's default model. */
+    static final String BASE_MODEL = "qemu64";
+
     private static final Path CPUS = Path.of("/proc/cpuinfo");
 
     /** Models that give the guest what the server has. */
@@ -32,6 +38,7 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
             {"execute":"qom-get","id":"vendor","arguments":{"path":"CPU","property":"vendor"}}
             {"execute":"qom-get","id":"missing","arguments":{"path":"CPU","property":"unavailable-features"}}
             {"execute":"qom-get","id":"rate","arguments":{"path":"CPU","property":"tsc-frequency"}}
+            {"execute":"query-cpu-model-expansion","id":"max","arguments":{"type":"static","model":{"name":"max"}}}
             {"execute":"quit"}
             """
                     .replace("CPU", "/machine/unattached/device[0]");
@@ -59,6 +66,22 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
                 model(settings.cpu(), serversOwn()));
     }
 
+    /**
+     * Returns QEMU's option for a VM's own CPU.
+     *
+     * @param configured the server's setting, of which only a fixed TSC rate applies
+     */
+    public static String option(String name, String configured) {
+        var parts = new ArrayList<String>();
+        var level = CpuLevel.named(name);
+        parts.add(level.isPresent() ? BASE_MODEL : name);
+        level.ifPresent(known -> known.features().forEach(feature -> parts.add(feature + "=on")));
+        Stream.of(configured.split(",", -1))
+                .filter(part -> part.startsWith("tsc-freq"))
+                .forEach(parts::add);
+        return String.join(",", parts);
+    }
+
     static GuestCpu from(Tool.Result qemu, String model) {
         var replies = StoredJson.MAPPER.createObjectNode();
         for (var line :
@@ -79,18 +102,29 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
                                     .complaint(),
                     true);
         }
+        var features =
+                replies.at("/max/model/props")
+                        .propertyStream()
+                        .filter(feature -> feature.getValue().booleanValue())
+                        .map(Map.Entry::getKey)
+                        .sorted()
+                        .toList();
         return new GuestCpu(
                 replies.at("/accelerator/enabled").asText(),
                 new CpuIdentity(
                         model,
                         replies.path("vendor").asText(),
                         replies.path("missing").valueStream().map(JsonNode::asText).toList(),
-                        replies.path("rate").asLong() / 1000));
+                        replies.path("rate").asLong() / 1000,
+                        CpuLevel.highest(features),
+                        features.isEmpty()
+                                ? ""
+                                : Sha256.hex(String.join(" ", features)).substring(0, 8)));
     }
 
     static String model(String configured, String serversOwn) {
         if (configured.isBlank()) {
-            return "default";
+            return CpuIdentity.DEFAULT_MODEL;
         }
         return OWN.contains(configured.split(",", 2)[0].strip())
                 ? configured + " (" + serversOwn + ")"

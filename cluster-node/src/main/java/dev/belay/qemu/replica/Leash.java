@@ -141,14 +141,17 @@ public final class Leash {
      * busy machine makes the launch outlast the lease, it is retried with the latest deadline.
      *
      * @param lease supplies the latest deadline, and throws if the lease has expired
+     * @param variables additions to the program's environment, as NAME=VALUE
      */
     public static Leashed start(
             QemuSettings settings,
             ReplicaFiles files,
             Role role,
             LongSupplier lease,
+            List<String> variables,
             List<String> program) {
         var command = environment(settings, role);
+        command.addAll(variables);
         command.addAll(
                 List.of(
                         settings.leash().toString(),
@@ -169,6 +172,9 @@ public final class Leash {
         if (files.grants(role).isConfined()) {
             command.addAll(List.of("--confine", files.grants(role).file().toString()));
         }
+        if (role == Role.TPM) {
+            command.addAll(List.of("--directory", files.tpmDirectory().toString()));
+        }
         command.add("--");
         command.addAll(program);
         var result = Tool.run(settings.patience(), command);
@@ -176,7 +182,7 @@ public final class Leash {
             log.warn(
                     "Retrying the launch of {}: the lease deadline passed before its watchdog started",
                     program.getFirst());
-            return start(settings, files, role, lease, program);
+            return start(settings, files, role, lease, variables, program);
         }
         if (!result.ok()) {
             throw new HypervisorException(
@@ -209,7 +215,7 @@ public final class Leash {
             command.add(
                     "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=33554432:glibc.malloc.trim_threshold=67108864");
         }
-        if (Files.exists(settings.seekLibrary())) {
+        if (role != Role.TPM && Files.exists(settings.seekLibrary())) {
             command.add(
                     "LD_PRELOAD=%s %s"
                             .formatted(

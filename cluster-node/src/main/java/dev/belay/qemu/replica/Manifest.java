@@ -23,6 +23,7 @@ import java.util.Optional;
  * @param nbdPort where the storage daemon listens; 0: not yet
  * @param overlays files to delete when the replica has ended
  * @param ended how it ended, in words; absent while it runs or nobody has looked
+ * @param tpm the TPM emulator; absent without a TPM or until it was started
  */
 @RecordBuilder
 public record Manifest(
@@ -35,7 +36,8 @@ public record Manifest(
         int nbdPort,
         List<String> taps,
         List<Path> overlays,
-        Optional<String> ended) {
+        Optional<String> ended,
+        Optional<Leashed> tpm) {
 
     public enum Phase {
         /** Its guest has never run; of no use to anybody when the node finds it after a crash. */
@@ -67,6 +69,7 @@ public record Manifest(
                 0,
                 taps,
                 overlays,
+                Optional.empty(),
                 Optional.empty());
     }
 
@@ -93,6 +96,10 @@ public record Manifest(
         return ManifestBuilder.builder(this).qemu(Optional.of(started)).build();
     }
 
+    public Manifest withTpm(Leashed started) {
+        return ManifestBuilder.builder(this).tpm(Optional.of(started)).build();
+    }
+
     public Manifest withStorage(Leashed started) {
         return ManifestBuilder.builder(this).storage(Optional.of(started)).build();
     }
@@ -117,11 +124,11 @@ public record Manifest(
     }
 
     Manifest withoutQemu() {
-        return ManifestBuilder.builder(this).qemu(Optional.empty()).build();
+        return ManifestBuilder.builder(this).qemu(Optional.empty()).tpm(Optional.empty()).build();
     }
 
     public Manifest withNbdPort(int port) {
-        return new Manifest(right, spec, boot, phase, qemu, storage, port, taps, overlays, ended);
+        return ManifestBuilder.builder(this).nbdPort(port).build();
     }
 
     public Manifest toRunning() {
@@ -146,6 +153,7 @@ public record Manifest(
                 : ManifestBuilder.builder(this)
                         .qemu(Optional.empty())
                         .storage(Optional.empty())
+                        .tpm(Optional.empty())
                         .nbdPort(0)
                         .build();
     }

@@ -16,6 +16,8 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.ReplicaFiles.Role;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Instant;
+import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalInt;
@@ -40,8 +42,8 @@ public final class QemuCommand {
     private static final String VIDEO_SLOT = "0x2";
     private static final String SATA_SLOT = "0x1c";
 
-    /** What QEMU takes when it is told nothing. */
-    private static final String USUAL_CPU = "qemu64";
+    /** A VM has at most 16 disks, so none reaches this slot. */
+    private static final String RNG_SLOT = "0x1a";
 
     /** Their devices are called so, with a number. */
     static final String CD_DRIVE = "cdrom";
@@ -157,12 +159,53 @@ public final class QemuCommand {
         if (spec.hasScreen()) {
             screen(files, line);
         }
+        hardware(spec, files, line);
         sata(spec, line);
         if (spec.cloudInit().isPresent()) {
             seed(files, line);
         }
         boot(spec, line);
         return line;
+    }
+
+    private static void hardware(VmSpec spec, ReplicaFiles files, List<String> line) {
+        var hardware = spec.hardware();
+        // Windows and license managers read the serial number, too.
+        hardware.uuid()
+                .ifPresent(uuid ->
+                        line.addAll(List.of("-uuid", uuid, "-smbios", "type=1,serial=" + uuid)));
+        hardware.generationId()
+                .ifPresent(id -> line.addAll(List.of("-device", "vmgenid,guid=" + id)));
+        if (hardware.hasRng()) {
+            line.addAll(List.of("-device", "virtio-rng-pci,id=rng0,addr=" + RNG_SLOT));
+        }
+        if (spec.tpmDisk().isPresent()) {
+            line.addAll(
+                    List.of(
+                            "-chardev",
+                            "socket,id=swtpm0,path=" + option(files.tpmSocket().toString()),
+                            "-tpmdev",
+                            "emulator,id=tpm0,chardev=swtpm0",
+                            "-device",
+                            "tpm-tis,tpmdev=tpm0"));
+        }
+    }
+
+    /**
+     * QEMU reads its time zone only to set the guest's clock at startup, so a fixed offset will do
+     * and the server needs no zone files.
+     */
+    public static List<String> environment(VmSpec spec, Instant now) {
+        return spec.hardware().timeZone().stream()
+                .map(zone -> ZoneId.of(zone).getRules().getOffset(now).getTotalSeconds() / 60)
+                // POSIX counts westward.
+                .map(east ->
+                        "TZ=VMT%s%d:%02d"
+                                .formatted(
+                                        east > 0 ? "-" : "+",
+                                        Math.abs(east) / 60,
+                                        Math.abs(east) % 60))
+                .toList();
     }
 
     /** The guest agent knows its device by this name. */
@@ -182,11 +225,16 @@ public final class QemuCommand {
 
     /** What a guest takes its processor for; empty: what QEMU takes when it is told nothing. */
     public static String cpu(QemuSettings settings, VmSpec spec) {
+        var cpu =
+                spec.hardware()
+                        .cpu()
+                        .map(name -> GuestCpu.option(name, settings.cpu()) + ",enforce=on")
+                        .orElse(settings.cpu());
         if (spec.system() != GuestSystem.WINDOWS) {
-            return settings.cpu();
+            return cpu;
         }
         // Windows is quicker when it knows that it is a guest.
-        return (settings.cpu().isBlank() ? USUAL_CPU : settings.cpu())
+        return (cpu.isBlank() ? GuestCpu.BASE_MODEL : cpu)
                 + ",hv_relaxed=on,hv_vapic=on,hv_spinlocks=0x1fff,hv_time=on";
     }
 
@@ -395,8 +443,8 @@ public final class QemuCommand {
 
     /** What fails stops the guest, which may do better elsewhere. */
     public static List<String> device(VmSpec spec, int k) {
-        if (spec.disks().get(k).isFlash()) {
-            // The machine itself has that device.
+        if (spec.disks().get(k).isInternal()) {
+            // The flash is part of the machine, and only the node uses the TPM's disk.
             return List.of();
         }
         boolean isSata = spec.disks().get(k).bus() == DiskBus.SATA;

@@ -18,10 +18,12 @@ import org.slf4j.LoggerFactory;
 final class QuietGuest implements GuestLine {
     private static final Logger log = LoggerFactory.getLogger(QuietGuest.class);
 
-    /** Whoever asked waits no longer for the beginning. */
-    private static final Duration BEGINS_WITHIN = Duration.ofSeconds(4);
+    /** An agent that is not running must not cost the whole freeze timeout. */
+    private static final Duration AGENT_TIMEOUT = Duration.ofSeconds(10);
 
+    /** Counted from the agent's answer. */
     private static final Duration LONGEST = Duration.ofSeconds(8);
+
     private static final long AGAIN_MILLIS = 1000;
 
     private final Replica replica;
@@ -37,7 +39,7 @@ final class QuietGuest implements GuestLine {
     }
 
     static QuietGuest of(Replica replica) throws IOException {
-        return of(replica, BEGINS_WITHIN, LONGEST);
+        return of(replica, replica.manifest().spec().system().freezeTimeout(), LONGEST);
     }
 
     /** Returns when the file systems are frozen. On failure they are thawed again. */
@@ -68,7 +70,9 @@ final class QuietGuest implements GuestLine {
 
     private void freeze(Duration limit) throws IOException {
         long end = System.nanoTime() + limit.toNanos();
-        try (var agent = GuestAgent.meet(replica.files().agent())) {
+        try (var agent =
+                GuestAgent.meet(
+                        replica.files().agent(), AGENT_TIMEOUT, limit.plus(AGENT_TIMEOUT))) {
             if (System.nanoTime() < end) {
                 mayBeFrozen = true;
                 agent.freeze();
@@ -81,12 +85,12 @@ final class QuietGuest implements GuestLine {
 
     private void thawAfter(Duration longest) {
         try {
+            tried.await();
             if (!unneeded.await(longest.toMillis(), TimeUnit.MILLISECONDS)) {
                 log.warn(
                         "{}: file systems were frozen for too long; thawing them", replica.right());
                 unneeded.countDown();
             }
-            tried.await();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

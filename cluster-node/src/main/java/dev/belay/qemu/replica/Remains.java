@@ -43,6 +43,7 @@ public final class Remains {
         var processes = under(files.dir());
         manifest.ifPresent(known -> {
             known.qemu().ifPresent(leashed -> addTo(processes, leashed));
+            known.tpm().ifPresent(leashed -> addTo(processes, leashed));
             known.storage().ifPresent(leashed -> addTo(processes, leashed));
         });
         killAll(processes);
@@ -52,6 +53,7 @@ public final class Remains {
     static void killKnown(Manifest manifest) {
         var processes = new HashSet<ProcessId>();
         manifest.qemu().ifPresent(leashed -> addTo(processes, leashed));
+        manifest.tpm().ifPresent(leashed -> addTo(processes, leashed));
         manifest.storage().ifPresent(leashed -> addTo(processes, leashed));
         killAll(processes);
     }
@@ -80,6 +82,7 @@ public final class Remains {
     void removeGuest(Manifest manifest) {
         var processes = new HashSet<ProcessId>();
         manifest.qemu().ifPresent(leashed -> addTo(processes, leashed));
+        manifest.tpm().ifPresent(leashed -> addTo(processes, leashed));
         killAll(processes);
         removeTaps(manifest.taps());
     }

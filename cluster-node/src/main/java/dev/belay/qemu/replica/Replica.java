@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.RunRight;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.network.GuestCards;
-import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replica.Manifest.Phase;
@@ -13,6 +12,7 @@ import dev.belay.replica.PairRole;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.ReplicaStatus;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -52,6 +52,7 @@ public final class Replica {
     private final GuestPauses pauses = new GuestPauses();
     private final GuestDoors doors = new GuestDoors(this, pauses);
     private final GuestMedia media = new GuestMedia(this);
+    private final TpmSaver tpm = new TpmSaver(this);
     private final AtomicBoolean quiet = new AtomicBoolean();
     private volatile Manifest manifest;
 
@@ -125,6 +126,15 @@ public final class Replica {
         return isRunning() && !isHolder() && !(pairRole instanceof PairRole.Secondary);
     }
 
+    /** Like {@link #leadsGuest}, but false while a pair's file exists and has not been applied. */
+    boolean isCertainlyLeading() {
+        return (pair != null || Files.notExists(files.pair())) && leadsGuest();
+    }
+
+    public TpmSaver tpm() {
+        return tpm;
+    }
+
     /** Tells what the guest's clock has lost because its agent does not set it. */
     public Optional<Duration> clockLag() {
         return clock.lag();
@@ -190,7 +200,7 @@ public final class Replica {
     public void joinBridges() {
         var nics = manifest.spec().nics();
         for (var k = 0; k < nics.size(); k++) {
-            Taps.join(manifest.taps().get(k), nics.get(k).bridge());
+            GuestCards.join(manifest.taps().get(k), nics.get(k));
         }
     }
 
@@ -281,7 +291,7 @@ public final class Replica {
         switch (status.path("status").asText()) {
             case "guest-panicked" -> news.panicked();
             case StandStill.FOR_DISK -> news.foundPaused();
-            case StandStill.SWITCHED_OFF -> news.switchedOff();
+            case StandStill.SWITCHED_OFF -> afterSavingTpm(news::switchedOff);
             case StandStill.GIVEN_UP -> giveUp();
             case GuestSleep.SUSPENDED -> sleep.wake();
             case "prelaunch" -> {
@@ -296,7 +306,11 @@ public final class Replica {
     /** What is wrong with a guest that runs, as far as that can be seen; for people. */
     public Optional<String> trouble() {
         return isRunning() && !isHolder()
-                ? news.trouble().or(sleep::trouble).or(this::cutOff).or(media::trouble)
+                ? news.trouble()
+                        .or(sleep::trouble)
+                        .or(this::cutOff)
+                        .or(media::trouble)
+                        .or(tpm::trouble)
                 : Optional.empty();
     }
 
@@ -393,7 +407,11 @@ public final class Replica {
                 "{} is being killed because QEMU can no longer run the guest: {}",
                 right(),
                 files.lastWords(Role.QEMU));
-        end.killedFor("could no longer run the guest (internal error)");
+        killBecause("could no longer run the guest (internal error)");
+    }
+
+    void killBecause(String why) {
+        end.killedFor(why);
         killMain();
     }
 
@@ -425,17 +443,40 @@ public final class Replica {
         return main().map(leashed -> leashed.program().isAlive()).orElse(false);
     }
 
-    boolean isReleased() {
+    public boolean isReleased() {
         return connections.isReleased();
     }
 
     void onQemuEvent(String name, JsonNode data) {
-        news.onEvent(name, data);
+        if (name.equals("SHUTDOWN")) {
+            afterSavingTpm(() -> news.onEvent(name, data));
+        } else {
+            news.onEvent(name, data);
+        }
         standStill.onEvent(name);
         if (name.equals("SUSPEND")) {
             sleep.wake();
         }
         clock.onEvent(name, System.nanoTime());
         pauses.onEvent(name);
+    }
+
+    /** A guest shuts its TPM down just before it powers off, which ends QEMU. */
+    private void afterSavingTpm(Runnable next) {
+        if (tpm.hasTpm() && tpm.ownsDisk()) {
+            Thread.ofVirtual().start(() -> saveTpmThen(next));
+        } else {
+            next.run();
+        }
+    }
+
+    private void saveTpmThen(Runnable next) {
+        try {
+            tpm.save();
+        } catch (IOException e) {
+            log.warn("{}: could not save the TPM state at shutdown", right(), e);
+        } finally {
+            next.run();
+        }
     }
 }

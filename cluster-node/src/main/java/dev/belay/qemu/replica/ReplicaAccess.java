@@ -76,9 +76,12 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         spec().boot().ifPresent(boot -> read.addAll(List.of(boot.kernel(), boot.initrd())));
         spec().cdroms().forEach(drive -> drive.image().ifPresent(read::add));
         settings.uefi().code(spec().firmware()).map(Path::toString).ifPresent(read::add);
-        return Stream.concat(
+        return Stream.of(
                         read.stream().map(Grant::read),
-                        Stream.of("/dev/kvm", "/dev/net/tun", "/dev/vhost-net").map(Grant::write))
+                        Stream.of("/dev/kvm", "/dev/net/tun", "/dev/vhost-net").map(Grant::write),
+                        spec().tpmDisk().stream()
+                                .map(_ -> Grant.socket(replica.files().tpmSocket())))
+                .flatMap(grants -> grants)
                 .toList();
     }
 
@@ -92,7 +95,9 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         for (int nic = 0; nic < spec().nics().size(); nic++) {
             own.add(Grant.socket(files.filter("cmp" + nic)));
             own.add(Grant.socket(files.filter("out" + nic)));
+            own.add(Grant.socket(files.filter("held" + nic)));
         }
+        spec().tpmDisk().ifPresent(_ -> own.add(Grant.socket(files.tpmExport())));
         own.add(Grant.connect(settings.nbdAddress(), replica.manifest().nbdPort()));
         var legs = new LegPaths(settings);
         var epoch = replica.right().epoch();

@@ -2,6 +2,7 @@ package dev.belay.qemu.replica;
 
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
+import dev.belay.os.Directories;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -17,10 +18,11 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     private static final Logger log = LoggerFactory.getLogger(ReplicaFiles.class);
     private static final int LONGEST_SOCKET_PATH = 107;
 
-    /** The two programs of a replica, each under a leash of its own. */
+    /** The programs of a replica, each under a leash of its own. */
     public enum Role {
         QEMU("qemu"),
-        STORAGE("disks");
+        STORAGE("disks"),
+        TPM("tpm");
 
         private final String stem;
 
@@ -152,6 +154,25 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("console");
     }
 
+    /** The socket on which swtpm waits for QEMU. */
+    public Path tpmSocket() {
+        return dir.resolve("tpm.sock");
+    }
+
+    /** The socket on which QEMU exports the disk for the TPM's state. */
+    Path tpmExport() {
+        return dir.resolve("tpm.nbd");
+    }
+
+    /** The working directory of swtpm. */
+    Path tpmDirectory() {
+        return dir.resolve("tpm/state");
+    }
+
+    Path tpmState() {
+        return tpmDirectory().resolve("tpm2-00.permall");
+    }
+
     /** The medium that tells a guest of its first start, if its specification does. */
     public Path seed() {
         return dir.resolve("seed.iso");
@@ -188,7 +209,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
             try (var files = Files.list(dir)) {
                 // The manifest last: as long as anything is left, so is the word of what it was.
                 for (var file : files.filter(f -> !f.equals(manifest())).toList()) {
-                    Files.deleteIfExists(file);
+                    Directories.delete(file);
                 }
             }
             Files.deleteIfExists(manifest());

@@ -24,6 +24,7 @@ public final class ReplicaLeashes {
     private final Replica replica;
     private final Leash qemu;
     private final Leash storage;
+    private final Leash tpm;
 
     /** The program whose leash is being started and is not in the manifest yet. */
     private volatile Optional<Role> beginning = Optional.empty();
@@ -38,6 +39,7 @@ public final class ReplicaLeashes {
         this.replica = replica;
         this.qemu = new Leash(replica.files().leashSocket(Role.QEMU));
         this.storage = new Leash(replica.files().leashSocket(Role.STORAGE));
+        this.tpm = new Leash(replica.files().leashSocket(Role.TPM));
     }
 
     private List<Leash> all() {
@@ -47,6 +49,9 @@ public final class ReplicaLeashes {
                         manifest.storage()
                                 .map(_ -> storage)
                                 .or(() -> begun.filter(Role.STORAGE::equals).map(_ -> storage)),
+                        manifest.tpm()
+                                .map(_ -> tpm)
+                                .or(() -> begun.filter(Role.TPM::equals).map(_ -> tpm)),
                         manifest.qemu()
                                 .map(_ -> qemu)
                                 .or(() -> begun.filter(Role.QEMU::equals).map(_ -> qemu)))

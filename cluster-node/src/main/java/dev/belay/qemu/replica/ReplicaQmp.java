@@ -68,6 +68,7 @@ public final class ReplicaQmp {
                                 QmpTap.fromEnvironment(name())));
         qmp = client;
         clock.keep();
+        replica.tpm().start();
         return client;
     }
 

@@ -53,6 +53,7 @@ class LateLeashTest {
                     }
                     return lease.get();
                 },
+                List.of(),
                 List.of("qemu"));
     }
 

@@ -36,6 +36,8 @@ final class PlayedAgent implements AutoCloseable {
     /** Runs just before it answers that it has set the clock. */
     volatile Runnable onSetTime = () -> {};
 
+    volatile Runnable onFreeze = () -> {};
+
     /** What its clock shows. */
     volatile Instant time = Instant.EPOCH;
 
@@ -73,6 +75,7 @@ final class PlayedAgent implements AutoCloseable {
         return switch (command) {
             case "guest-sync" -> done(order.at("/arguments/id").asLong());
             case "guest-fsfreeze-freeze" -> {
+                onFreeze.run();
                 isFrozen = !refusesToFreeze;
                 yield refusesToFreeze ? refused("no such disk") : done(1);
             }

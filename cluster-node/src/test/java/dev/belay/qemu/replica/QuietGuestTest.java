@@ -3,10 +3,12 @@ package dev.belay.qemu.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.belay.os.Waiting;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicLong;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -74,6 +76,22 @@ class QuietGuestTest {
         assertThat(quiet.read()).isEmpty();
 
         awaitThawed();
+    }
+
+    /** Windows may take longer to freeze than it is then kept frozen. */
+    @Test
+    void theTimeFrozenCountsFromTheAgentsAnswer() throws IOException {
+        var longest = Duration.ofMillis(200);
+        var answered = new AtomicLong();
+        agent.onFreeze =
+                () -> {
+                    Waiting.millis(2 * longest.toMillis());
+                    answered.set(System.nanoTime());
+                };
+
+        assertThat(QuietGuest.of(replica, LONG, longest).read()).isEmpty();
+
+        assertThat(System.nanoTime() - answered.get()).isGreaterThanOrEqualTo(longest.toNanos());
     }
 
     /** Some of them may be frozen all the same. */

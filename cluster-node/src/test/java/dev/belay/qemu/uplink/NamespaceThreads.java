@@ -10,7 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadFactory;
 
 /** Threads whose sockets and programs are in a network namespace. */
-record NamespaceThreads(String namespace) implements ThreadFactory {
+public record NamespaceThreads(String namespace) implements ThreadFactory {
     private static final int CLONE_NEWNET = 0x40000000;
     private static final Linker LINKER = Linker.nativeLinker();
     private static final MethodHandle OPEN =

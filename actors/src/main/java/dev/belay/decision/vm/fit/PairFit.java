@@ -103,7 +103,7 @@ public final class PairFit {
         int needed = secondaryMiB(vm.spec(), purpose);
         return elsewhere(vm, purpose, server)
                 .or(() -> Candidates.refusal(vm, needed, server, asked))
-                .or(() -> second(purpose, here, server))
+                .or(() -> second(vm.spec(), purpose, here, server))
                 .or(() -> tooSick(vm, purpose, here, server))
                 .or(() ->
                         view.disarming()
@@ -174,9 +174,13 @@ public final class PairFit {
     }
 
     /** What speaks against {@code second} for a VM that runs on {@code first}. */
-    static Optional<Refusal> second(PairPurpose purpose, ServerView first, ServerView second) {
+    static Optional<Refusal> second(
+            VmSpec spec, PairPurpose purpose, ServerView first, ServerView second) {
         return unfit(purpose, second)
-                .or(() -> purpose == PairPurpose.MIRROR ? Optional.empty() : unlike(first, second))
+                .or(() ->
+                        purpose == PairPurpose.MIRROR
+                                ? Optional.empty()
+                                : unlike(spec, first, second))
                 .map(why -> new Refusal(second.name(), why, false));
     }
 
@@ -190,7 +194,7 @@ public final class PairFit {
         return purpose == PairPurpose.LOCKSTEP ? server.qemu().get().unproven() : Optional.empty();
     }
 
-    private static Optional<String> unlike(ServerView first, ServerView second) {
+    private static Optional<String> unlike(VmSpec spec, ServerView first, ServerView second) {
         var one = first.qemu().orElseThrow();
         var other = second.qemu().orElseThrow();
         if (!one.version().equals(other.version())) {
@@ -209,7 +213,11 @@ public final class PairFit {
                             .formatted(other.accelerator(), first.name(), one.accelerator()));
         }
         // The guest has looked at its CPU once, and would go on with another one.
-        return CpuIdentity.parse(other.cpu())
-                .differenceFrom(CpuIdentity.parse(one.cpu()), first.name());
+        var there = CpuIdentity.parse(other.cpu());
+        var here = CpuIdentity.parse(one.cpu());
+        return spec.hardware()
+                .cpu()
+                .map(cpu -> there.differenceFrom(here, first.name(), cpu))
+                .orElseGet(() -> there.differenceFrom(here, first.name()));
     }
 }

@@ -131,6 +131,14 @@ final class VmChanges {
         add(fields, "guest agent", now.guestAgent() == wish.guestAgent());
         add(fields, "screen", now.hasScreen() == wish.hasScreen());
         add(fields, "vapic", now.hasVapic() == wish.hasVapic());
+        var has = now.hardware();
+        var wants = wish.hardware();
+        add(fields, "CPU model", has.cpu().equals(wants.cpu()));
+        add(fields, "UUID", has.uuid().equals(wants.uuid()));
+        add(fields, "random number device", has.hasRng() == wants.hasRng());
+        add(fields, "TPM", has.hasTpm() == wants.hasTpm());
+        add(fields, "generation ID", has.generationId().equals(wants.generationId()));
+        add(fields, "time zone", has.timeZone().equals(wants.timeZone()));
         add(fields, "system", now.system() == wish.system());
         add(fields, "CD drives", drives(now).equals(drives(wish)));
         add(fields, "firmware", now.firmware() == wish.firmware());

@@ -12,6 +12,7 @@ import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.DiskKind;
 import dev.belay.model.Firmware;
+import dev.belay.model.Ipv6;
 import dev.belay.model.Level;
 import dev.belay.model.VmSpec;
 import java.util.ArrayList;
@@ -80,12 +81,13 @@ public final class VmLevels {
     /** Tells why clients cannot reach the VM at its level (safety.md 23). */
     public static Optional<String> unreachable(VmSpec spec) {
         if (spec.level() != Level.SYSTEM
+                || spec.nics().stream().anyMatch(nic -> nic.ipv6() == Ipv6.HELD)
                 || (spec.address().isEmpty() && !spec.cloudNetwork().configuresOnlyIpv6())
                 || !spec.addresses().allMatch(address -> address.contains(":"))) {
             return Optional.empty();
         }
         return Optional.of(
-                "Clients cannot reach the VM at %s because level system drops IPv6. Give it an IPv4 address, or lower its level (belay vm protect %s --level component)."
+                "Clients cannot reach the VM at %s because level system drops IPv6. Set ipv6: held on its NIC, give it an IPv4 address, or lower its level (belay vm protect %s --level component)."
                         .formatted(spec.address().orElse("its address"), spec.name()));
     }
 
@@ -96,7 +98,7 @@ public final class VmLevels {
         }
         var many = new ArrayList<String>();
         many(spec.cpus(), "CPUs", many);
-        many(spec.disks().size(), "disks", many);
+        many(spec.checkpointedDisks().size(), "disks", many);
         many(spec.nics().size(), "NICs", many);
         return many.isEmpty()
                 ? Optional.empty()

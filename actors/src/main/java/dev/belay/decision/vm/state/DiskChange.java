@@ -153,6 +153,11 @@ public final class DiskChange {
         compare(old.get().disks().getFirst(), disk);
         var there = new HashSet<>(old.get().newest());
         newest.ifPresent(there::retainAll);
+        if (there.isEmpty() && disk.isTpm()) {
+            // This disk cannot get another name.
+            fresh.add(disk.name());
+            return;
+        }
         if (there.isEmpty()) {
             refuse(
                     "Disk '%s' was removed when its up-to-date copy was on %s, but the other disks are now on %s. Give the new disk a different name"

@@ -35,6 +35,8 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.words.Explanation;
 import dev.belay.decision.vm.words.Explanation.Protection;
 import dev.belay.model.PairPurpose;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -196,7 +198,14 @@ class PairFitTest {
 
         assertThat(why(intel, amd))
                 .contains("beta: has CPU vendor AuthenticAMD but alpha has GenuineIntel");
-        assertThat(PairFit.second(PairPurpose.MIGRATION, intel, amd)).isPresent();
-        assertThat(PairFit.second(PairPurpose.MIRROR, intel, amd)).isEmpty();
+        assertThat(
+                        PairFit.second(
+                                VmSpec.of(new VmName("web"), 64),
+                                PairPurpose.MIGRATION,
+                                intel,
+                                amd))
+                .isPresent();
+        assertThat(PairFit.second(VmSpec.of(new VmName("web"), 64), PairPurpose.MIRROR, intel, amd))
+                .isEmpty();
     }
 }

@@ -1,20 +1,29 @@
-package dev.belay.qemu.pair;
+package dev.belay.qemu.disk;
 
-import dev.belay.qemu.replica.QemuCommand;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
+import java.io.Closeable;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.Channels;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Reads, writes and flushes one NBD export, a request at a time. qemu-img cannot flush an export,
  * and would cost a process per request. Blocks.
  */
-final class NbdClient implements AutoCloseable {
+public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
     private static final long GREETING = 0x4e42444d41474943L;
     private static final long OPTION = 0x49484156454f5054L;
     private static final int FIXED_NEWSTYLE_WITHOUT_PADDING = 3;
@@ -31,28 +40,68 @@ final class NbdClient implements AutoCloseable {
     private static final int FLUSH = 3;
     private static final int TIMEOUT_MILLIS = 10_000;
 
-    private final Socket socket = new Socket();
+    private final Closeable socket;
     private final String name;
     private final DataInputStream in;
     private final DataOutputStream out;
 
-    NbdClient(String host, int port, String export) throws IOException {
-        name = "NBD export %s on %s".formatted(export, host);
+    private NbdClient(Closeable socket, InputStream from, OutputStream to, String name) {
+        this.socket = socket;
+        this.name = name;
+        this.in = new DataInputStream(new BufferedInputStream(from));
+        this.out = new DataOutputStream(new BufferedOutputStream(to));
+    }
+
+    public static NbdClient open(String host, int port, String export) throws IOException {
+        var name = "NBD export %s on %s".formatted(export, host);
+        var socket = new Socket();
         try {
             socket.connect(new InetSocketAddress(host, port), TIMEOUT_MILLIS);
             socket.setSoTimeout(TIMEOUT_MILLIS);
             socket.setTcpNoDelay(true);
-            in = new DataInputStream(new BufferedInputStream(socket.getInputStream()));
-            out = new DataOutputStream(new BufferedOutputStream(socket.getOutputStream()));
-            negotiate(export);
+            return new NbdClient(socket, socket.getInputStream(), socket.getOutputStream(), name)
+                    .negotiated(export);
         } catch (IOException e) {
+            throw failed(socket, name, e);
+        }
+    }
+
+    /** A Unix socket has no read timeout, so the timeout applies to the whole connection. */
+    public static NbdClient open(Path path, String export) throws IOException {
+        var name = "NBD export %s at %s".formatted(export, path);
+        var socket = SocketChannel.open(StandardProtocolFamily.UNIX);
+        CompletableFuture.delayedExecutor(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
+                .execute(() -> abort(socket));
+        try {
+            socket.connect(UnixDomainSocketAddress.of(path));
+            return new NbdClient(
+                            socket,
+                            Channels.newInputStream(socket),
+                            Channels.newOutputStream(socket),
+                            name)
+                    .negotiated(export);
+        } catch (IOException e) {
+            throw failed(socket, name, e);
+        }
+    }
+
+    private static IOException failed(Closeable socket, String name, IOException cause) {
+        abort(socket);
+        return cause instanceof UnknownExport
+                ? cause
+                : new IOException("cannot open the " + name, cause);
+    }
+
+    private static void abort(Closeable socket) {
+        try {
             socket.close();
-            throw e instanceof UnknownExport ? e : new IOException("cannot open the " + name, e);
+        } catch (IOException _) {
+            // The connection is unusable either way.
         }
     }
 
     /** The server's disk failed a request. The connection remains usable. */
-    static final class DiskError extends IOException {
+    public static final class DiskError extends IOException {
         private static final long serialVersionUID = 1;
 
         private DiskError(String message) {
@@ -61,7 +110,7 @@ final class NbdClient implements AutoCloseable {
     }
 
     /** The server is running, but has no export of this name. */
-    static final class UnknownExport extends IOException {
+    public static final class UnknownExport extends IOException {
         private static final long serialVersionUID = 1;
 
         private UnknownExport(String name) {
@@ -69,19 +118,7 @@ final class NbdClient implements AutoCloseable {
         }
     }
 
-    /** Opens the copy of a disk that a mirror or secondary holds. */
-    static NbdClient toPeer(PairHalf half, int k) throws IOException {
-        var at = half.state().at();
-        return new NbdClient(
-                at.host(),
-                at.disks(),
-                at.isMirror()
-                        ? QemuCommand.export(
-                                half.replica().manifest().spec(), k, half.state().partner().epoch())
-                        : PairCommand.door(k));
-    }
-
-    private void negotiate(String export) throws IOException {
+    private NbdClient negotiated(String export) throws IOException {
         if (in.readLong() != GREETING || in.readLong() != OPTION) {
             throw new IOException("not an NBD server");
         }
@@ -104,6 +141,7 @@ final class NbdClient implements AutoCloseable {
         if (reply != ACK) {
             throw new IOException("the server refused with code %x".formatted(reply));
         }
+        return this;
     }
 
     private void option(int option, int length) throws IOException {
@@ -121,19 +159,22 @@ final class NbdClient implements AutoCloseable {
         return type;
     }
 
-    byte[] read(long offset, int length) throws IOException {
+    @Override
+    public byte[] read(long offset, int length) throws IOException {
         request(READ, offset, length);
         return reply(length);
     }
 
-    void write(long offset, byte[] data) throws IOException {
+    @Override
+    public void write(long offset, byte[] data) throws IOException {
         request(WRITE, offset, data.length);
         out.write(data);
         reply(0);
     }
 
     /** QEMU flushes the whole disk, including what other connections wrote. */
-    void flush() throws IOException {
+    @Override
+    public void flush() throws IOException {
         request(FLUSH, 0, 0);
         reply(0);
     }

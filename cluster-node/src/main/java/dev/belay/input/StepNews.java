@@ -1,7 +1,8 @@
-package dev.belay.qemu.host;
+package dev.belay.input;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.SerializationFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -15,6 +16,7 @@ public final class StepNews {
     /** A connection on which nothing comes is closed after a while, so old news are repeated. */
     private static final Duration LONGEST_SILENCE = Duration.ofSeconds(20);
 
+    private static final ObjectMapper JSON = new ObjectMapper().registerModule(new Jdk8Module());
     private static final byte[] OVER = {};
 
     private final BlockingQueue<byte[]> lines = new LinkedBlockingQueue<>();
@@ -35,12 +37,7 @@ public final class StepNews {
     /** Writes such a line. */
     public static byte[] line(Map<String, Object> fields) {
         try {
-            return (StoredJson.MAPPER
-                                    .writer()
-                                    .without(SerializationFeature.INDENT_OUTPUT)
-                                    .writeValueAsString(fields)
-                            + "\n")
-                    .getBytes(StandardCharsets.UTF_8);
+            return (JSON.writeValueAsString(fields) + "\n").getBytes(StandardCharsets.UTF_8);
         } catch (JsonProcessingException e) {
             throw new IllegalStateException("Could not serialize the progress report", e);
         }

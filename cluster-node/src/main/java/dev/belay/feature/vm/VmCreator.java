@@ -1,0 +1,27 @@
+package dev.belay.feature.vm;
+
+import dev.belay.http.ApiContext;
+import dev.belay.http.Caller;
+import dev.belay.model.VmSpec;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+
+/** Lets other features create stopped VMs, with the same checks as the API's own route. */
+public final class VmCreator {
+    private final VmCreation creation;
+
+    public VmCreator(ApiContext api, Caller caller) {
+        this.creation = new VmResource(api, caller).creation();
+    }
+
+    /** Fails with a problem if the VMs could not be created now. */
+    public CompletionStage<?> check(List<VmSpec> specs) {
+        return creation.planAll(specs);
+    }
+
+    /** Creates all or none, and returns the warnings for each. */
+    public CompletionStage<List<List<String>>> create(List<VmSpec> specs) {
+        return creation.createStopped(specs)
+                .thenApply(views -> views.stream().map(VmView::warnings).toList());
+    }
+}

@@ -1,0 +1,81 @@
+package dev.belay.qemu.disk;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.Optional;
+import java.util.zip.CRC32C;
+
+/**
+ * The format of the disk {@code tpm-state}: two slots with the same record, written one after the
+ * other, so that a power cut damages at most one. A record is a magic number, the length and CRC32C
+ * of swtpm's state file, and that file.
+ */
+public final class TpmSlots {
+    /** The reference TPM has less than 200 KiB of nonvolatile memory. */
+    public static final int SLOT = 256 * 1024;
+
+    private static final long MAGIC = 0x42454c4159545031L; // BELAYTP1
+    private static final int HEADER = Long.BYTES + 2 * Integer.BYTES;
+    public static final int MAX_STATE = SLOT - HEADER;
+
+    private TpmSlots() {}
+
+    /** The disk, as far as saving needs it. */
+    public interface Disk {
+        byte[] read(long offset, int length) throws IOException;
+
+        void write(long offset, byte[] data) throws IOException;
+
+        void flush() throws IOException;
+    }
+
+    public static void save(Disk disk, byte[] state) throws IOException {
+        var record =
+                ByteBuffer.allocate(SLOT)
+                        .putLong(MAGIC)
+                        .putInt(state.length)
+                        .putInt(checksum(state))
+                        .put(state)
+                        .array();
+        // The only intact slot must not be overwritten first.
+        boolean onlyFirstIsIntact =
+                parse(disk.read(SLOT, SLOT)).isEmpty() && parse(disk.read(0, SLOT)).isPresent();
+        for (int offset : onlyFirstIsIntact ? new int[] {SLOT, 0} : new int[] {0, SLOT}) {
+            disk.write(offset, record);
+            disk.flush();
+        }
+    }
+
+    /**
+     * Returns the saved state; empty if no save was ever completed.
+     *
+     * @param content the start of the disk
+     * @throws IOException if a state was saved, but no slot is intact
+     */
+    public static Optional<byte[]> load(byte[] content) throws IOException {
+        var padded = Arrays.copyOf(content, 2 * SLOT);
+        var second = Arrays.copyOfRange(padded, SLOT, 2 * SLOT);
+        var state = parse(padded).or(() -> parse(second));
+        if (state.isEmpty() && !Arrays.equals(second, new byte[SLOT])) {
+            throw new IOException("both copies of the state fail their checksum");
+        }
+        return state;
+    }
+
+    private static Optional<byte[]> parse(byte[] slot) {
+        var header = ByteBuffer.wrap(slot);
+        int length = header.getInt(Long.BYTES);
+        if (header.getLong(0) != MAGIC || length <= 0 || length > MAX_STATE) {
+            return Optional.empty();
+        }
+        return Optional.of(Arrays.copyOfRange(slot, HEADER, HEADER + length))
+                .filter(state -> checksum(state) == header.getInt(Long.BYTES + Integer.BYTES));
+    }
+
+    private static int checksum(byte[] state) {
+        var crc = new CRC32C();
+        crc.update(state);
+        return (int) crc.getValue();
+    }
+}

@@ -1,0 +1,174 @@
+package dev.belay.qemu.network;
+
+import dev.belay.model.NicSpec;
+import dev.belay.os.Tool;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Tags the frames of one NIC. Its tap is the access port of a private VLAN-aware bridge, whose
+ * trunk is a veth pair:
+ *
+ * <pre>
+ *  tap (untagged) - private bridge - inner end (tagged) = outer end - br0 - uplink
+ * </pre>
+ *
+ * <p>The outer end is named like a tap and takes its place in {@code br0}, so uplink failover needs
+ * no knowledge of VLANs. The packet filter and lockstep see untagged frames at the tap. Blocks
+ * briefly.
+ */
+public final class VlanPort {
+    private static final Duration LIMIT = Duration.ofSeconds(5);
+    private static final Path INTERFACES = Path.of("/sys/class/net");
+    private static final Path VLAN_DEVICES = Path.of("/proc/net/vlan/config");
+
+    /** Without a default VLAN, the bridge passes no frame to the server itself. */
+    private static final String BRIDGE =
+            "type bridge vlan_filtering 1 vlan_default_pvid 0 mcast_snooping 0";
+
+    private static final String PROBE = "blyvlanprobe";
+    private static boolean isSupported;
+
+    private VlanPort() {}
+
+    /** Returns the device that joins the NIC's bridge: the outer end, or the tap itself. */
+    static String portOf(String tap, NicSpec nic) {
+        return nic.vlan().isPresent() ? outer(tap) : tap;
+    }
+
+    /** The devices that must be deleted with a tap. The inner end goes with the outer one. */
+    static List<String> devicesOf(String tap) {
+        return tap.matches(".+\\.\\d") ? List.of(outer(tap), bridge(tap)) : List.of();
+    }
+
+    private static String outer(String tap) {
+        int last = tap.length() - 1;
+        return tap.substring(0, last) + (char) ('a' + tap.charAt(last) - '0');
+    }
+
+    private static String inner(String tap) {
+        return tap.replace('.', 'i');
+    }
+
+    static String bridge(String tap) {
+        return tap.replace('.', 'b');
+    }
+
+    /** Replaces any earlier devices with those that the NIC needs, not yet joined to its bridge. */
+    public static void configure(String tap, NicSpec nic) {
+        Taps.delete(devicesOf(tap));
+        if (nic.vlan().isEmpty()) {
+            return;
+        }
+        run(
+                "ip",
+                nic,
+                """
+                link add name %2$s mtu %5$d %6$s
+                link add name %4$s address %7$s mtu %5$d type veth peer name %3$s mtu %5$d
+                link set dev %2$s addrgenmode none
+                link set dev %3$s addrgenmode none
+                link set dev %4$s addrgenmode none
+                link set dev %3$s master %2$s up
+                link set dev %1$s mtu %5$d master %2$s up
+                link set dev %2$s up
+                """
+                        .formatted(
+                                tap,
+                                bridge(tap),
+                                inner(tap),
+                                outer(tap),
+                                mtu(nic),
+                                BRIDGE,
+                                HexFormat.ofDelimiter(":").formatHex(Taps.address(outer(tap)))));
+        run(
+                "bridge",
+                nic,
+                "vlan add dev %1$s vid %3$d pvid untagged\nvlan add dev %2$s vid %3$d\n"
+                        .formatted(tap, inner(tap), nic.vlan().get()));
+    }
+
+    private static int mtu(NicSpec nic) {
+        try {
+            return Taps.mtu(nic.bridge());
+        } catch (IOException e) {
+            throw new HypervisorException(
+                    "This server has no bridge '%s'.".formatted(nic.bridge()), true);
+        }
+    }
+
+    /** Call after joining: a VLAN-aware bridge drops the tags that a port does not list. */
+    static void allowOnBridge(String tap, NicSpec nic) {
+        if (nic.vlan().isPresent() && isVlanAware(nic.bridge())) {
+            run("bridge", nic, "vlan add dev %s vid %d\n".formatted(outer(tap), nic.vlan().get()));
+        }
+    }
+
+    static boolean isIntact(String tap) {
+        return Taps.exists(outer(tap))
+                && Files.exists(INTERFACES.resolve(bridge(tap)).resolve("brif").resolve(tap));
+    }
+
+    private static boolean isVlanAware(String bridge) {
+        return lines(INTERFACES.resolve(bridge).resolve("bridge/vlan_filtering")).contains("1");
+    }
+
+    /** Returns why the NIC's VLAN would not work on this server. */
+    public static Optional<String> problem(NicSpec nic) {
+        if (nic.vlan().isEmpty()) {
+            return Optional.empty();
+        }
+        if (!isSupported()) {
+            return Optional.of(
+                    "This server's kernel has no VLAN filtering for bridges (CONFIG_BRIDGE_VLAN_FILTERING). Use a distribution kernel, or remove vlan from the VM's NICs.");
+        }
+        var ports = INTERFACES.resolve(nic.bridge()).resolve("brif");
+        return lines(VLAN_DEVICES).stream()
+                .map(line -> List.of(line.split(" *\\| *", -1)))
+                .filter(row -> row.size() == 3 && row.get(1).equals(nic.vlan().get().toString()))
+                .filter(row -> Files.exists(ports.resolve(row.get(2).strip())))
+                .findFirst()
+                .map(row ->
+                        "On this server, %s takes the frames of VLAN %s before they reach bridge '%s'. Attach the NIC to a bridge on %1$s, without vlan."
+                                .formatted(row.get(0), row.get(1), nic.bridge()));
+    }
+
+    private static synchronized boolean isSupported() {
+        if (!isSupported) {
+            Taps.delete(List.of(PROBE));
+            isSupported =
+                    batch("ip", "link add name %1$s %2$s\nlink del %1$s\n".formatted(PROBE, BRIDGE))
+                            .ok();
+        }
+        return isSupported;
+    }
+
+    private static List<String> lines(Path file) {
+        try {
+            return Files.readAllLines(file);
+        } catch (IOException _) {
+            // The kernel lacks the feature, or its module is not loaded.
+            return List.of();
+        }
+    }
+
+    private static void run(String program, NicSpec nic, String commands) {
+        var result = batch(program, commands);
+        if (!result.ok()) {
+            throw new HypervisorException(
+                    "Could not set up VLAN %d on bridge %s: %s"
+                            .formatted(nic.vlan().orElseThrow(), nic.bridge(), result.complaint()),
+                    true);
+        }
+    }
+
+    private static Tool.Result batch(String program, String commands) {
+        return Tool.run(LIMIT, commands, List.of(program, "-batch", "-"));
+    }
+}

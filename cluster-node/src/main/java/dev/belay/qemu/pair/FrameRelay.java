@@ -1,0 +1,148 @@
+package dev.belay.qemu.pair;
+
+import dev.belay.os.KernelSocket;
+import dev.belay.qemu.network.Taps;
+import dev.belay.qemu.replica.Replica;
+import java.io.IOException;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The thread that connects {@link HeldFrames} to a tap and to QEMU. */
+final class FrameRelay {
+    private static final Logger log = LoggerFactory.getLogger(FrameRelay.class);
+    private static final int AF_PACKET = 17;
+    private static final int SOL_PACKET = 263;
+    private static final int PACKET_VNET_HDR = 15;
+    private static final int PACKET_IGNORE_OUTGOING = 23;
+    private static final int SOL_SOCKET = 1;
+    private static final int SO_RCVBUFFORCE = 33;
+    private static final short ALL_PROTOCOLS = Short.reverseBytes((short) 3);
+
+    /** The largest segment with its headers. QEMU's redirector takes no more. */
+    private static final int MAX_PACKET = 65536 + 1024;
+
+    /** QEMU queues 1,024 tickets, and a checkpoint may be 10 s away. */
+    private static final Duration TICK = Duration.ofMillis(10);
+
+    private static final Duration IDLE = Duration.ofMillis(100);
+    private static final Duration PROBE_INTERVAL = Duration.ofSeconds(1);
+
+    private final Replica replica;
+    private final KernelSocket tap;
+    private final SocketChannel qemu;
+    private final HeldFrames frames = new HeldFrames(ThreadLocalRandom.current().nextLong());
+    private final CountDownLatch drained = new CountDownLatch(1);
+    private volatile boolean finishing;
+    private long nextTicket = System.nanoTime();
+    private long nextProbe = System.nanoTime();
+
+    private FrameRelay(Replica replica, KernelSocket tap, SocketChannel qemu) {
+        this.replica = replica;
+        this.tap = tap;
+        this.qemu = qemu;
+    }
+
+    static FrameRelay start(Replica replica, String device, Path redirector) throws IOException {
+        var tap = KernelSocket.open(AF_PACKET, 0);
+        try {
+            tap.filter(HeldFrames.FILTER.stream().mapToLong(Long::longValue).toArray());
+            tap.set(SOL_PACKET, PACKET_VNET_HDR, number(1));
+            tap.set(SOL_PACKET, PACKET_IGNORE_OUTGOING, number(1));
+            // Released frames pass this socket again, and must not crowd out a ticket.
+            tap.set(SOL_SOCKET, SO_RCVBUFFORCE, number(2 * HeldFrames.MAX_BYTES));
+            tap.bind(
+                    ByteBuffer.allocate(20)
+                            .order(ByteOrder.nativeOrder())
+                            .putShort((short) AF_PACKET)
+                            .putShort(ALL_PROTOCOLS)
+                            .putInt(Taps.index(device))
+                            .rewind());
+            var relay =
+                    new FrameRelay(
+                            replica,
+                            tap,
+                            SocketChannel.open(UnixDomainSocketAddress.of(redirector)));
+            // A virtual thread would pin its carrier in the native call.
+            Thread.ofPlatform().daemon().name("ipv6-" + device).start(relay::run);
+            return relay;
+        } catch (IOException | RuntimeException e) {
+            tap.close();
+            throw e;
+        }
+    }
+
+    private static ByteBuffer number(int value) {
+        return ByteBuffer.allocate(Integer.BYTES).order(ByteOrder.nativeOrder()).putInt(0, value);
+    }
+
+    /** Sends all frames that are still held, and ends the thread. */
+    void finish() {
+        finishing = true;
+        try {
+            if (!drained.await(1, TimeUnit.SECONDS)) {
+                log.warn("{}: held IPv6 packets were dropped", replica.right());
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private void run() {
+        try (tap;
+                qemu) {
+            try {
+                while (!finishing && replica.isRunning() && !replica.isReleased()) {
+                    step();
+                }
+                if (finishing) {
+                    send(frames.release(Long.MAX_VALUE));
+                }
+            } finally {
+                drained.countDown();
+            }
+        } catch (IOException e) {
+            if (replica.isRunning() && !finishing) {
+                log.warn("{}: IPv6 is blocked until lockstep is restarted", replica.right(), e);
+            }
+        }
+    }
+
+    private void step() throws IOException {
+        tap.waitFor(frames.needsTicket() ? TICK : IDLE);
+        byte[] packet;
+        try {
+            packet = tap.receive(MAX_PACKET).array();
+        } catch (IOException _) {
+            // A timeout, or one packet with an offload that the socket cannot describe.
+            packet = new byte[0];
+        }
+        send(frames.accept(packet));
+        long now = System.nanoTime();
+        if (!frames.isEmpty() && now - nextProbe >= 0) {
+            nextProbe = now + PROBE_INTERVAL.toNanos();
+            send(List.of(HeldFrames.probe()));
+        }
+        if (frames.needsTicket() && now - nextTicket >= 0) {
+            nextTicket = now + TICK.toNanos();
+            send(List.of(frames.ticket()));
+        }
+    }
+
+    private void send(List<ByteBuffer> messages) throws IOException {
+        for (var message : messages) {
+            while (message.hasRemaining()) {
+                qemu.write(message);
+            }
+        }
+    }
+}

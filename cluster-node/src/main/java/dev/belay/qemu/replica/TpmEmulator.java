@@ -1,0 +1,72 @@
+package dev.belay.qemu.replica;
+
+import dev.belay.os.Directories;
+import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.disk.TpmSlots;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.replica.ReplicaFiles.Role;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.Optional;
+
+/** Prepares the swtpm process of one instance. */
+public record TpmEmulator(QemuSettings settings, Replica replica) {
+    public List<String> command() {
+        return List.of(
+                settings.swtpm().toString(),
+                "socket",
+                "--tpm2",
+                "--tpmstate",
+                "dir=.",
+                "--ctrl",
+                "type=unixio,path=" + replica.files().tpmSocket());
+    }
+
+    /** Leaves an empty working directory, which suits a guest that arrives with its TPM's state. */
+    public void prepare(boolean confined) throws IOException {
+        var files = replica.files();
+        Files.deleteIfExists(files.tpmSocket());
+        var outer = files.tpmDirectory().resolve("..").normalize();
+        Directories.delete(outer);
+        // swtpm's user is not known yet. The outer directory keeps everybody else out.
+        Files.createDirectory(outer);
+        setMode(outer, "rwx------");
+        Files.createDirectory(files.tpmDirectory());
+        setMode(files.tpmDirectory(), "rwxrwxrwx");
+        var grants = files.grants(Role.TPM);
+        grants.reset(confined);
+        grants.set("own", List.of(Grant.socket(files.tpmSocket())));
+    }
+
+    /** Gives swtpm the state on this server's copy of the disk, for a cold start. */
+    public void restore() throws IOException {
+        var saved = saved();
+        if (saved.isPresent()) {
+            Files.write(replica.files().tpmState(), saved.get());
+            setMode(replica.files().tpmState(), "rw-r--r--");
+        }
+    }
+
+    private Optional<byte[]> saved() {
+        var spec = replica.manifest().spec();
+        var disk = spec.disks().get(spec.tpmDisk().orElseThrow());
+        var file = new DiskFiles(settings).file(spec.name(), disk, replica.right().epoch());
+        try (var in = Files.newInputStream(file)) {
+            return TpmSlots.load(in.readNBytes(2 * TpmSlots.SLOT));
+        } catch (IOException e) {
+            // A new TPM would lock BitLocker, and its first save would destroy what is left.
+            throw new HypervisorException(
+                    "Cannot read the TPM state in %s: %s. Restore the VM from a backup. To start with an empty TPM instead, run: truncate -s 0 %1$s"
+                            .formatted(file, e.getMessage()),
+                    true);
+        }
+    }
+
+    private static void setMode(Path path, String mode) throws IOException {
+        Files.setPosixFilePermissions(path, PosixFilePermissions.fromString(mode));
+    }
+}

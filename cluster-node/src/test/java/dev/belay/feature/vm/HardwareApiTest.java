@@ -1,0 +1,149 @@
+package dev.belay.feature.vm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.http.TestNode;
+import dev.belay.model.DiskKind;
+import dev.belay.model.DiskSpec;
+import dev.belay.model.Firmware;
+import dev.belay.model.GuestSystem;
+import dev.belay.model.Hardware;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.spec.SpecFields;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class HardwareApiTest {
+    private static final String WEB = "/api/v1/vms/web";
+    private static final String WINDOWS = ", system: windows, firmware: uefi";
+
+    private final TestNode node = new TestNode();
+
+    @BeforeEach
+    void finishUpdate() {
+        node.admin.finish();
+    }
+
+    @AfterEach
+    void close() {
+        node.close();
+    }
+
+    private TestNode.Answer send(String method, String path, String fields) {
+        return node.send(
+                method,
+                path,
+                "application/yaml",
+                "{name: web, memoryMiB: 64, disks: [{name: root, kind: mirrored, sizeMiB: 8}]%s}"
+                        .formatted(fields));
+    }
+
+    private JsonNode create(String fields) {
+        var answer = send("POST", "/api/v1/vms?start=false", fields);
+        assertThat(answer.status()).as(answer.raw().body()).isEqualTo(201);
+        return answer.body();
+    }
+
+    @Test
+    void aNewVmStoresItsCpuLevelUuidAndRng() {
+        var vm = create("");
+
+        assertThat(vm.path("cpu").asText()).startsWith("x86-64-v");
+        assertThat(vm.path("uuid").asText()).hasSize(36);
+        assertThat(vm.path("rng").asBoolean()).isTrue();
+        assertThat(vm.has("tpm") || vm.has("generationId")).isFalse();
+    }
+
+    @Test
+    void aNewWindowsVmGetsATpmAndNeverTheGenerationIdOfItsBackup() {
+        var old = "11111111-2222-3333-4444-555555555555";
+
+        var vm = create(WINDOWS + ", generationId: " + old);
+
+        assertThat(vm.at("/disks/1/name").asText()).isEqualTo("tpm-state");
+        assertThat(vm.path("generationId").asText()).hasSize(36).isNotEqualTo(old);
+    }
+
+    @Test
+    void theSpecificationInABackupGetsNoNewHardware() {
+        var legacy =
+                VmSpec.of(new VmName("web"), 64)
+                        .withSystem(GuestSystem.WINDOWS)
+                        .withFirmware(Firmware.UEFI)
+                        .withDisks(
+                                List.of(
+                                        new DiskSpec(
+                                                "root",
+                                                DiskKind.MIRRORED,
+                                                Optional.empty(),
+                                                "raw",
+                                                8)));
+
+        node.send("POST", "/api/v1/vms", "application/json", SpecFields.of(legacy).toString());
+
+        assertThat(node.admin.vms().getFirst().vm().spec().hardware()).isEqualTo(Hardware.LEGACY);
+    }
+
+    @Test
+    void autoKeepsTheLevelThatAVmHas() {
+        create(", cpu: x86-64-v3");
+
+        assertThat(send("PUT", WEB, ", cpu: auto").body().path("cpu").asText())
+                .isEqualTo("x86-64-v3");
+    }
+
+    @Test
+    void aFileThatOmitsTheHardwareChangesNothing() {
+        create(WINDOWS);
+        var before = node.admin.vms().getFirst().vm().spec();
+
+        assertThat(send("PUT", WEB, WINDOWS).status()).isEqualTo(202);
+        assertThat(send("POST", "/api/v1/vms?ifMissing=true", WINDOWS).status()).isEqualTo(200);
+        assertThat(node.send("PUT", WEB, "application/json", node.get(WEB).raw().body()).status())
+                .isEqualTo(202);
+
+        assertThat(node.admin.vms().getFirst().vm().spec()).isEqualTo(before);
+    }
+
+    @Test
+    void aVmWithoutTheNewHardwareGetsItOnlyOnRequest() {
+        create(WINDOWS + ", cpu: none, uuid: none, rng: no, tpm: no, generationId: none");
+
+        send("PUT", WEB, WINDOWS + ", cpus: 2");
+        assertThat(node.admin.vms().getFirst().vm().spec().hardware()).isEqualTo(Hardware.LEGACY);
+
+        var changed = send("PUT", WEB, WINDOWS + ", cpu: auto, uuid: auto, tpm: yes").body();
+        assertThat(changed.path("cpu").asText()).startsWith("x86-64-v");
+        assertThat(changed.path("uuid").asText()).hasSize(36);
+        assertThat(changed.path("disks")).hasSize(2);
+        assertThat(send("PUT", WEB, WINDOWS + ", tpm: no").body().path("disks")).hasSize(1);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    cpu: 4                                   | set the number of CPUs with cpus
+                    cpu: "qemu64,+vmx"                       | x86-64-v2
+                    cpu: x86-64-v9                           | x86-64-v2
+                    uuid: 1234                               | a UUID such as
+                    timeZone: UTC                            | requires system: windows
+                    system: windows, timeZone: Mars/Olympus  | America/New_York
+                    nics: [{bridge: br0, vlan: 4095}]        | 4094
+                    nics: [{bridge: br0, ipv6: "fd00::1"}]   | held
+                    """)
+    void aBadValueIsRefusedWithWhatIsExpected(String field, String expected) {
+        var answer = send("POST", "/api/v1/vms", ", " + field);
+
+        assertThat(answer.status()).isEqualTo(422);
+        assertThat(answer.raw().body()).contains(expected);
+    }
+}

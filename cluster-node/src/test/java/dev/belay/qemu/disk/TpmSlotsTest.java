@@ -1,0 +1,68 @@
+package dev.belay.qemu.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class TpmSlotsTest {
+    /** Loses power in the middle of a write. */
+    private static final class FragileDisk implements TpmSlots.Disk {
+        private final byte[] content = new byte[1 << 20];
+        private int writesLeft = Integer.MAX_VALUE;
+
+        @Override
+        public byte[] read(long offset, int length) {
+            return Arrays.copyOfRange(content, (int) offset, (int) offset + length);
+        }
+
+        @Override
+        public void write(long offset, byte[] data) throws IOException {
+            boolean isCut = writesLeft-- == 0;
+            System.arraycopy(data, 0, content, (int) offset, isCut ? 512 : data.length);
+            if (isCut) {
+                throw new IOException("power cut");
+            }
+        }
+
+        @Override
+        public void flush() {}
+    }
+
+    @Test
+    void noSeriesOfPowerCutsLosesACompletedSave() throws IOException {
+        var random = new Random(1);
+        var disk = new FragileDisk();
+        assertThat(TpmSlots.load(disk.content)).isEmpty();
+        var allowed = new ArrayList<byte[]>();
+        for (int round = 0; round < 200; round++) {
+            var state = new byte[random.nextInt(1000, 9000)];
+            random.nextBytes(state);
+            disk.writesLeft = round == 0 ? 2 : random.nextInt(3);
+            try {
+                TpmSlots.save(disk, state);
+                allowed.clear();
+            } catch (IOException _) {
+                // The states since the last completed save are all acceptable.
+            }
+            allowed.add(state);
+            var loaded = TpmSlots.load(disk.content).orElseThrow();
+            assertThat(allowed).anyMatch(one -> Arrays.equals(one, loaded));
+        }
+    }
+
+    @Test
+    void aDamagedStateIsRefusedAndNotReplacedByANewTpm() throws IOException {
+        var disk = new FragileDisk();
+        TpmSlots.save(disk, new byte[] {1, 2, 3});
+
+        disk.content[17]++;
+        assertThat(TpmSlots.load(disk.content).orElseThrow()).containsExactly(1, 2, 3);
+        disk.content[TpmSlots.SLOT + 17]++;
+        assertThatThrownBy(() -> TpmSlots.load(disk.content)).hasMessageContaining("checksum");
+    }
+}

@@ -1,0 +1,44 @@
+package dev.belay.qemu.replica;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.model.GuestSystem;
+import dev.belay.model.Hardware;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import java.time.Instant;
+import java.util.Optional;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class WindowsTimeTest {
+    @ParameterizedTest
+    @CsvSource({
+        "America/New_York, 2026-01-15T00:00:00Z, TZ=VMT+5:00",
+        "America/New_York, 2026-07-15T00:00:00Z, TZ=VMT+4:00",
+        "Asia/Kathmandu, 2026-01-15T00:00:00Z, TZ=VMT-5:45"
+    })
+    void qemuGetsTheZonesCurrentOffset(String zone, Instant now, String expected) {
+        var spec = VmSpec.of(new VmName("dc"), 64);
+
+        assertThat(QemuCommand.environment(spec, now)).isEmpty();
+        assertThat(
+                        QemuCommand.environment(
+                                spec.withHardware(Hardware.LEGACY.withTimeZone(Optional.of(zone))),
+                                now))
+                .containsExactly(expected);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "LINUX, -1, true",
+        "LINUX, 18000, false",
+        "WINDOWS, 60, false",
+        "WINDOWS, 18000, true"
+    })
+    void aClockThatIsAheadIsSetOnlyForWindowsAndOnlyIfFar(
+            GuestSystem system, int ahead, boolean isWrong) {
+        assertThat(GuestClock.isWrong(system, Instant.EPOCH.plusSeconds(ahead), Instant.EPOCH))
+                .isEqualTo(isWrong);
+    }
+}
