@@ -138,6 +138,19 @@
         <artifactId>lz4-java</artifactId>
         <version>1.14.1</version>
       </dependency>
+      <!-- Reads the tar files of OVA and XVA exports. Brings Commons IO and Codec, which the import also uses. -->
+      <dependency>
+        <groupId>org.apache.commons</groupId>
+        <artifactId>commons-compress</artifactId>
+        <version>1.28.0</version>
+      </dependency>
+      <!-- XCP-ng compresses its exports with zstd. The classifier leaves out other platforms. -->
+      <dependency>
+        <groupId>com.github.luben</groupId>
+        <artifactId>zstd-jni</artifactId>
+        <version>1.5.7-28</version>
+        <classifier>cloud</classifier>
+      </dependency>
       <!-- Metrics in Prometheus' own form, with its rules for names and labels. -->
       <dependency>
         <groupId>io.prometheus</groupId>

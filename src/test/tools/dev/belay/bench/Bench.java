@@ -16,6 +16,7 @@ import picocli.CommandLine.Spec;
             FailoverBench.class,
             CostBench.class,
             DiskBench.class,
+            ImportBench.class,
             ScaleBench.class,
             WorkloadBench.class
         })

@@ -6,7 +6,6 @@ import dev.belay.model.CardModel;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
 import dev.belay.model.NicSpec;
-
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -127,6 +126,7 @@ final class Draft {
         checkDeviceCount(disks.size(), "disks");
         switch (origin) {
             case ForeignVm.File file -> checkText(file.reference(), "disk path");
+            case ForeignVm.External other -> checkText(other.reference(), "disk volume");
             case ForeignVm.Volume volume -> checkText(volume.reference(), "disk volume");
             case ForeignVm.Chunks _, ForeignVm.Blank _ -> {}
         }

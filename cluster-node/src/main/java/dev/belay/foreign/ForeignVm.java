@@ -3,7 +3,6 @@ package dev.belay.foreign;
 import dev.belay.model.CardModel;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
-
 import java.util.List;
 import java.util.Optional;
 
@@ -56,8 +55,11 @@ public record ForeignVm(
      */
     public record File(String reference, Optional<String> format, boolean gzip) implements Origin {}
 
-    /** A Proxmox or libvirt storage volume, or a network disk. Only the user knows its path. */
+    /** A Proxmox volume. Its file may have been copied next to the description. */
     public record Volume(String reference) implements Origin {}
+
+    /** A network disk, or a file whose bytes are not the disk. The user has to supply a copy. */
+    public record External(String reference) implements Origin {}
 
     /** Chunks of 1 MiB in this directory of an XVA, such as {@code Ref:12}. */
     public record Chunks(String directory) implements Origin {}

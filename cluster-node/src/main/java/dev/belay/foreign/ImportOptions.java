@@ -1,7 +1,6 @@
 package dev.belay.foreign;
 
 import dev.belay.model.GuestSystem;
-
 import java.util.List;
 import java.util.Optional;
 

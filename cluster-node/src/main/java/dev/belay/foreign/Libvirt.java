@@ -5,7 +5,6 @@ import static dev.belay.foreign.Values.isTrue;
 import static dev.belay.foreign.Values.keyword;
 
 import dev.belay.model.GuestSystem;
-
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -131,10 +130,14 @@ final class Libvirt {
 
     private void disk(Node disk) {
         var source = disk.at("source");
-        var path = first(source.attribute("file"), source.attribute("dev"));
+        var path =
+                first(
+                        source.attribute("file"),
+                        source.attribute("dev"),
+                        source.attribute("volume"));
         var device = disk.attribute("device");
         if (device.equals("cdrom") || device.equals("floppy")) {
-            var medium = first(path, source.attribute("volume"), source.attribute("name"));
+            var medium = first(path, source.attribute("name"));
             vm.warnIf(device.equals("cdrom") && !medium.isEmpty(), LeftBehind.iso(medium));
             return;
         }
@@ -145,7 +148,7 @@ final class Libvirt {
                 vm.disk(
                         disk.at("target").attribute("dev"),
                         path.isEmpty() || indirect
-                                ? new ForeignVm.Volume(first(path, volume(disk)))
+                                ? new ForeignVm.External(first(path, volume(disk)))
                                 : new ForeignVm.File(path, Optional.of(format(disk)), false),
                         controller(disk),
                         Optional.empty(),
@@ -159,9 +162,7 @@ final class Libvirt {
 
     private static String volume(Node disk) {
         var source = disk.at("source");
-        if (!source.attribute("volume").isEmpty()) {
-            return source.attribute("pool") + "/" + source.attribute("volume");
-        }
+
         return source.attribute("protocol").isEmpty()
                 ? disk.attribute("type")
                 : source.attribute("protocol") + ":" + source.attribute("name");

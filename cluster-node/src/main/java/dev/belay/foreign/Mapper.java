@@ -13,7 +13,6 @@ import dev.belay.model.NicSpec;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.spec.SpecReader;
-
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -221,7 +220,7 @@ final class Mapper {
             }
             if (!networks.exists(target.bridge())) {
                 warnings.add(
-                        "This server has no bridge '%s'. The VM can run only on servers that have it."
+                        "This server has no bridge '%s'. Create it before you import the VM, or choose another with --network."
                                 .formatted(target.bridge()));
             }
         }

@@ -2,7 +2,6 @@ package dev.belay.foreign;
 
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
-
 import java.text.Normalizer;
 import java.util.ArrayList;
 import java.util.HashSet;

@@ -5,7 +5,6 @@ import static dev.belay.foreign.Values.quoted;
 
 import dev.belay.model.NicSpec;
 import dev.belay.spec.SpecReader;
-
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;

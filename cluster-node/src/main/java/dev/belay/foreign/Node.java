@@ -1,13 +1,12 @@
 package dev.belay.foreign;
 
-import org.jspecify.annotations.Nullable;
-
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An XML element or a key of a .vmcx file. Children are looked up in any case and in constant time,

@@ -6,7 +6,6 @@ import static dev.belay.foreign.Values.isTrue;
 import static dev.belay.foreign.Values.keyword;
 
 import dev.belay.model.GuestSystem;
-
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -372,7 +371,7 @@ final class Ovf {
             throw Values.invalid("compression", compression);
         }
         if (keyword(href).contains("://")) {
-            return new ForeignVm.Volume(href);
+            return new ForeignVm.External(href);
         }
         var uri = keyword(formatUri);
         var format = List.of("vmdk", "qcow2").stream().filter(uri::contains).findFirst();

@@ -4,7 +4,6 @@ import static dev.belay.foreign.Values.first;
 import static dev.belay.foreign.Values.isTrue;
 
 import dev.belay.model.GuestSystem;
-
 import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.util.Comparator;

@@ -1,7 +1,6 @@
 package dev.belay.foreign;
 
 import dev.belay.model.GuestSystem;
-
 import java.util.Optional;
 import java.util.regex.Pattern;
 

@@ -1,7 +1,6 @@
 package dev.belay.foreign;
 
 import dev.belay.input.Fields;
-
 import java.util.Collection;
 import java.util.Locale;
 import java.util.Optional;

@@ -5,7 +5,6 @@ import static dev.belay.foreign.Values.isTrue;
 import static dev.belay.foreign.Values.keyword;
 
 import dev.belay.model.GuestSystem;
-
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;

@@ -16,6 +16,7 @@ import dev.belay.feature.drill.DrillFeature;
 import dev.belay.feature.drill.DrillRunner;
 import dev.belay.feature.encryption.EncryptionFeature;
 import dev.belay.feature.image.ImageFeature;
+import dev.belay.feature.importing.ImportFeature;
 import dev.belay.feature.membership.MembershipFeature;
 import dev.belay.feature.server.ServerFeature;
 import dev.belay.feature.status.StatusFeature;
@@ -88,6 +89,7 @@ final class Features {
         add(EncryptionFeature.of(node, parts.tunnel()));
         add(ImageFeature.of(node));
         add(new Feature(VmFeature::resources));
+        add(ImportFeature.of(node));
         add(ServerFeature.of(node));
         add(StatusFeature.of(node, parts.feed(), parts.lease()));
         add(DrillFeature.of(node, parts.drills()));

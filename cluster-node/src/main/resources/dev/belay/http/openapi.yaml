@@ -537,6 +537,32 @@ paths:
         '409': {$ref: '#/components/responses/Conflict'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
+  /imports:
+    post:
+      tags: [VMs]
+      operationId: importVms
+      x-role: operator
+      summary: Import VMs from Hyper-V, XenServer, VMware, Proxmox or libvirt files on the server that receives the request
+      description: >-
+        Requires the operator role for all VMs. The response streams JSON lines: percent for progress, then done or
+        error. Closing the connection cancels the import and removes its files. The new VMs are stopped.
+      parameters:
+        - {name: dryRun, in: query, description: 'Only read the description. The response is a single JSON object, and missing disks are warnings', schema: {type: boolean, default: false}}
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/Import'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/Import'}}
+      responses:
+        '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/ImportStep'}}, application/json: {schema: {$ref: '#/components/schemas/ImportStep'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
   /disks:
     get:
       tags: [VMs]
@@ -1194,7 +1220,7 @@ components:
       description: 'Problem type: unsupported-media-type'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Unprocessable:
-      description: 'Problem types: invalid-spec, no-server-fits, unsupported, invalid-body'
+      description: 'Problem types: invalid-spec, no-server-fits, unsupported, invalid-body, invalid-source'
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Unavailable:
       description: 'Problem types: outcome-unknown, not-answering, not-ready'
@@ -1313,6 +1339,32 @@ components:
         error: {type: string, description: Why the import failed. Partial files are removed}
         server: {type: string, description: The server that stores the image}
         name: {type: string}
+    Import:
+      type: object
+      required: [path]
+      properties:
+        path: {type: string, description: 'The absolute path of an export directory, an archive or a description file'}
+        name: {type: string, description: 'The VM name, or a prefix if the source has several VMs'}
+        system: {type: string, description: linux or windows. Required if the source does not say}
+        networks: {type: array, maxItems: 256, items: {type: string}, description: 'Each is [SOURCE=]BRIDGE[:VLAN]'}
+        disks: {type: array, maxItems: 256, items: {type: string}, description: 'Each is [ID=]PATH, with an absolute path'}
+    ImportStep:
+      type: object
+      required: [done]
+      properties:
+        done: {type: boolean}
+        percent: {type: integer, format: int32}
+        error: {type: string, description: 'Why the import failed, and what to do'}
+        server: {type: string, description: The server that stores the disks}
+        vms:
+          type: array
+          items:
+            type: object
+            required: [file, summary, warnings]
+            properties:
+              file: {$ref: '#/components/schemas/Specification'}
+              summary: {type: array, items: {type: string}, description: What became of each device}
+              warnings: {type: array, items: {type: string}, description: 'What was left behind, or needs attention in the guest'}
     DailyBackup:
       type: object
       required: [to]
@@ -1576,7 +1628,7 @@ components:
         address: {type: string, nullable: true}
         model: {type: string, enum: [VIRTIO, E1000E, E1000, RTL8139]}
         vhost: {type: boolean, description: Present only if true}
-        vlan: {type: integer, format: int32, description: Present only if set}
+        vlan: {type: integer, format: int32, nullable: true, description: Present only if set}
         ipv6: {type: string, enum: [DROPPED, HELD], description: Present only if HELD}
     Lockstep:
       type: object

@@ -5,22 +5,18 @@ import static dev.belay.foreign.Samples.SMALL;
 import static dev.belay.foreign.Samples.VMX;
 import static dev.belay.foreign.Samples.only;
 import static dev.belay.foreign.Samples.refusal;
-
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.tuple;
-
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_16;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
 
 import dev.belay.foreign.ForeignVm.Nic;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
-
-import org.junit.jupiter.api.Test;
-
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import org.junit.jupiter.api.Test;
 
 class DescriptionsTest {
     @Test

@@ -9,15 +9,31 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Describes a BIOS Linux VM with one CPU, one disk and one NIC in each format.
+ * Describes a Linux VM with one CPU, one disk and one NIC in each format.
  *
  * @param mac like {@code 52:54:00:12:34:56}
  * @param diskFile is written as given; its extension is the format, where a description names one
  */
 public record ForeignFiles(
-        String name, int memoryMiB, String mac, String network, String diskFile, long diskBytes) {
+        String name,
+        int memoryMiB,
+        String mac,
+        String network,
+        String diskFile,
+        long diskBytes,
+        boolean uefi) {
     /** The directory of the disk's chunks in {@link #xva}. */
     public static final String XVA_DISK = "Ref:7";
+
+    public ForeignFiles(
+            String name,
+            int memoryMiB,
+            String mac,
+            String network,
+            String diskFile,
+            long diskBytes) {
+        this(name, memoryMiB, mac, network, diskFile, diskBytes, false);
+    }
 
     /** The disk is {@code vmdisk1}. A file that ends with {@code .gz} is declared as gzip. */
     public byte[] ovf() {
@@ -67,6 +83,7 @@ public record ForeignFiles(
                 <rasd:ResourceSubType>VmxNet3</rasd:ResourceSubType>
                 <rasd:ResourceType>10</rasd:ResourceType>
               </Item>
+              <Config key="firmware" value="%s"/>
             </VirtualHardwareSection>
           </VirtualSystem>
         </Envelope>
@@ -79,7 +96,8 @@ public record ForeignFiles(
                         xml(name),
                         memoryMiB,
                         mac,
-                        xml(network))
+                        xml(network),
+                        uefi ? "efi" : "bios")
                 .getBytes(UTF_8);
     }
 
@@ -100,8 +118,15 @@ public record ForeignFiles(
         ethernet0.addressType = "static"
         ethernet0.address = "%s"
         ethernet0.networkName = "%s"
+        firmware = "%s"
         """
-                .formatted(vmxText(name), memoryMiB, vmxText(diskFile), mac, vmxText(network))
+                .formatted(
+                        vmxText(name),
+                        memoryMiB,
+                        vmxText(diskFile),
+                        mac,
+                        vmxText(network),
+                        uefi ? "efi" : "bios")
                 .getBytes(UTF_8);
     }
 
@@ -118,6 +143,7 @@ public record ForeignFiles(
     /** The disk is {@code virtio0}: a file if its path is absolute, and otherwise a volume. */
     public byte[] proxmox() {
         return """
+        bios: %s
         boot: order=virtio0
         memory: %d
         name: %s
@@ -126,6 +152,7 @@ public record ForeignFiles(
         virtio0: %s,size=%d
         """
                 .formatted(
+                        uefi ? "ovmf" : "seabios",
                         memoryMiB,
                         name,
                         mac,
@@ -146,7 +173,7 @@ public record ForeignFiles(
             </libosinfo:libosinfo>
           </metadata>
           <memory unit="MiB">%d</memory>
-          <os><type arch="x86_64">hvm</type></os>
+          <os%s><type arch="x86_64">hvm</type></os>
           <devices>
             <disk type="file" device="disk">
               <driver name="qemu" type="%s"/>
@@ -161,7 +188,14 @@ public record ForeignFiles(
           </devices>
         </domain>
         """
-                .formatted(xml(name), memoryMiB, format(), xml(diskFile), mac, xml(network))
+                .formatted(
+                        xml(name),
+                        memoryMiB,
+                        uefi ? " firmware=\"efi\"" : "",
+                        format(),
+                        xml(diskFile),
+                        mac,
+                        xml(network))
                 .getBytes(UTF_8);
     }
 
@@ -175,6 +209,8 @@ public record ForeignFiles(
                                 Map.of(
                                         "name_label",
                                         name,
+                                        "HVM_boot_params",
+                                        Map.of("firmware", uefi ? "uefi" : "bios"),
                                         "domain_type",
                                         "hvm",
                                         "is_a_snapshot",
@@ -207,7 +243,7 @@ public record ForeignFiles(
                         "properties/name",
                         name,
                         "properties/subtype",
-                        0,
+                        uefi ? 1 : 0,
                         "settings/processors/count",
                         1,
                         "settings/memory/bank/size",

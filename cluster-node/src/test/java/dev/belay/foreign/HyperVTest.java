@@ -6,18 +6,15 @@ import static dev.belay.foreign.Samples.hyperV;
 import static dev.belay.foreign.Samples.only;
 import static dev.belay.foreign.Samples.refusal;
 import static dev.belay.foreign.Samples.warnings;
-
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.foreign.ForeignVm.Disk;
 import dev.belay.model.Firmware;
-
-import org.junit.jupiter.api.Test;
-
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Map;
 import java.util.Optional;
+import org.junit.jupiter.api.Test;
 
 @SuppressWarnings("ByteBufferBackingArray") // Every buffer here covers a whole array.
 class HyperVTest {

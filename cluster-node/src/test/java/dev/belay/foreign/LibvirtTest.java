@@ -5,19 +5,15 @@ import static dev.belay.foreign.Samples.UUID;
 import static dev.belay.foreign.Samples.only;
 import static dev.belay.foreign.Samples.refusal;
 import static dev.belay.foreign.Samples.warnings;
-
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import dev.belay.foreign.ForeignVm.Disk;
 import dev.belay.foreign.ForeignVm.Nic;
-import dev.belay.foreign.ForeignVm.Volume;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
-
-import org.junit.jupiter.api.Test;
-
 import java.util.Optional;
+import org.junit.jupiter.api.Test;
 
 class LibvirtTest {
     private final ForeignVm vm = only(LIBVIRT);
@@ -52,15 +48,16 @@ class LibvirtTest {
                                 "sda",
                                 new ForeignVm.File("/dev/vg/data", Optional.of("raw"), false),
                                 "virtio-scsi"),
-                        tuple("hda", new Volume("fast/logs"), "IDE"),
-                        tuple("sdb", new Volume("rbd:vms/cache"), "SATA"));
+                        tuple("hda", new ForeignVm.File("logs", Optional.of("raw"), false), "IDE"),
+                        tuple("sdb", new ForeignVm.External("rbd:vms/cache"), "SATA"));
     }
 
     @Test
     void anEncryptedDiskIsNotCopiedAsItIs() {
         var encrypted = only(LIBVIRT.replace("<shareable/>", "<encryption format='luks'/>"));
 
-        assertThat(encrypted.disks().get(1).origin()).isEqualTo(new Volume("/dev/vg/data"));
+        assertThat(encrypted.disks().get(1).origin())
+                .isEqualTo(new ForeignVm.External("/dev/vg/data"));
         assertThat(warnings(encrypted)).contains("sda is encrypted");
     }
 

@@ -7,11 +7,9 @@ import static dev.belay.foreign.Samples.UUID;
 import static dev.belay.foreign.Samples.VMX;
 import static dev.belay.foreign.Samples.only;
 import static dev.belay.foreign.Samples.refusal;
-
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
-
-import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.belay.foreign.ForeignVm.Disk;
 import dev.belay.input.Addresses;
@@ -24,14 +22,12 @@ import dev.belay.model.Hardware;
 import dev.belay.model.Level;
 import dev.belay.model.NicSpec;
 import dev.belay.model.VmName;
-
-import org.junit.jupiter.api.Test;
-
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
 
 class MappingTest {
     private static final Set<String> BRIDGES = Set.of("br0", "br1");

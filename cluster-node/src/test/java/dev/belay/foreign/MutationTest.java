@@ -6,11 +6,9 @@ import static dev.belay.foreign.Samples.PROXMOX;
 import static dev.belay.foreign.Samples.VMX;
 import static dev.belay.foreign.Samples.hyperV;
 import static dev.belay.foreign.Samples.xva;
-
-import static org.assertj.core.api.Assertions.assertThat;
-
 import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.foreign.ForeignVm.Blank;
 import dev.belay.foreign.ForeignVm.Disk;
@@ -20,11 +18,6 @@ import dev.belay.input.PlainText;
 import dev.belay.model.GuestSystem;
 import dev.belay.model.NicSpec;
 import dev.belay.spec.SpecReader;
-
-import org.junit.jupiter.api.Named;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
-
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -33,6 +26,9 @@ import java.util.Random;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Named;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** Damages descriptions at random. Set {@code -Dfuzz.rounds} and {@code -Dfuzz.seed} for more. */
 class MutationTest {

@@ -5,11 +5,9 @@ import static dev.belay.foreign.Samples.OVF;
 import static dev.belay.foreign.Samples.UUID;
 import static dev.belay.foreign.Samples.refusal;
 import static dev.belay.foreign.Samples.warnings;
-
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
-
-import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.belay.foreign.ForeignVm.Blank;
 import dev.belay.foreign.ForeignVm.Disk;
@@ -17,11 +15,9 @@ import dev.belay.foreign.ForeignVm.Nic;
 import dev.belay.model.CardModel;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
-
-import org.junit.jupiter.api.Test;
-
 import java.util.List;
 import java.util.Optional;
+import org.junit.jupiter.api.Test;
 
 class OvfTest {
     private final List<ForeignVm> vms = Descriptions.read(OVF.getBytes(UTF_8));

@@ -6,7 +6,6 @@ import static dev.belay.foreign.Samples.UUID;
 import static dev.belay.foreign.Samples.only;
 import static dev.belay.foreign.Samples.refusal;
 import static dev.belay.foreign.Samples.warnings;
-
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
@@ -15,10 +14,8 @@ import dev.belay.foreign.ForeignVm.Nic;
 import dev.belay.foreign.ForeignVm.Volume;
 import dev.belay.model.CardModel;
 import dev.belay.model.Firmware;
-
-import org.junit.jupiter.api.Test;
-
 import java.util.Optional;
+import org.junit.jupiter.api.Test;
 
 class ProxmoxTest {
     private final ForeignVm vm = only(PROXMOX);

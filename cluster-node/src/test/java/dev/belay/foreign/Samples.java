@@ -1,10 +1,8 @@
 package dev.belay.foreign;
 
 import static dev.belay.foreign.ForeignFiles.object;
-
-import static org.assertj.core.api.Assertions.assertThat;
-
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.HashMap;
 import java.util.List;

@@ -5,21 +5,17 @@ import static dev.belay.foreign.Samples.VMX;
 import static dev.belay.foreign.Samples.only;
 import static dev.belay.foreign.Samples.refusal;
 import static dev.belay.foreign.Samples.warnings;
-
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
-
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.belay.foreign.ForeignVm.Disk;
 import dev.belay.foreign.ForeignVm.Nic;
 import dev.belay.model.CardModel;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
-
-import org.junit.jupiter.api.Test;
-
 import java.util.Optional;
+import org.junit.jupiter.api.Test;
 
 class VmxTest {
     private final ForeignVm vm = only(VMX);

@@ -6,7 +6,6 @@ import static dev.belay.foreign.Samples.only;
 import static dev.belay.foreign.Samples.refusal;
 import static dev.belay.foreign.Samples.warnings;
 import static dev.belay.foreign.Samples.xva;
-
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
@@ -15,12 +14,10 @@ import dev.belay.foreign.ForeignVm.Disk;
 import dev.belay.foreign.ForeignVm.Nic;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
-
-import org.junit.jupiter.api.Test;
-
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.junit.jupiter.api.Test;
 
 class XvaTest {
     private final ForeignVm vm = only(xva(Map.of()));

@@ -64,6 +64,7 @@ import dev.belay.feature.drill.DrillFeature;
 import dev.belay.feature.drill.Drills;
 import dev.belay.feature.encryption.EncryptionFeature;
 import dev.belay.feature.image.ImageFeature;
+import dev.belay.feature.importing.ImportFeature;
 import dev.belay.feature.membership.MembershipFeature;
 import dev.belay.feature.membership.MembershipResource;
 import dev.belay.feature.server.ServerFeature;
@@ -74,6 +75,7 @@ import dev.belay.feature.upgrade.Upgrade;
 import dev.belay.feature.upgrade.UpgradeFeature;
 import dev.belay.feature.upgrade.Versions;
 import dev.belay.feature.vm.VmFeature;
+import dev.belay.foreign.disk.Staging;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.Epoch;
@@ -117,6 +119,9 @@ import org.apache.pekko.util.ByteString;
  */
 public final class FakeAdmin
         implements ClusterReader, EntityRequests, ServerQueries, AccountStore, Drills, Upgrade {
+    /** Set this before the API is created. Empty: the node is a witness. */
+    public Optional<Staging> staging = Optional.empty();
+
     public static final ServerName ALPHA = new ServerName("alpha");
     public static final ServerName BETA = new ServerName("beta");
     static final Qemu QEMU =
@@ -827,6 +832,7 @@ public final class FakeAdmin
                         EncryptionFeature.resources(api),
                         UpgradeFeature.resources(api, this, () -> Optional.of("a")),
                         ImageFeature.resources(api, this::addImage),
+                        ImportFeature.resources(api, staging),
                         MembershipFeature.resources(api, members()),
                         AlertFeature.resources(() -> deliveries));
         return HttpApi.create(

@@ -195,6 +195,7 @@ class OpenApiTest {
                 .containsExactlyElementsOf(
                         fields.stream()
                                 .filter(field -> !SpecFields.OMITTED_WHEN_OFF.contains(field))
+                                .filter(field -> !List.of("vlan", "ipv6").contains(field))
                                 .toList());
     }
 

@@ -34,6 +34,7 @@ import picocli.CommandLine.TypeConversionException;
             VmBackupCommand.class,
             VmBackupsCommand.class,
             VmRestoreCommand.class,
+            VmImportCommand.class,
             VmVerifyCommand.class,
             VmAddressesCommand.class,
             VmScreenCommand.class,
@@ -248,7 +249,7 @@ public final class VmCommand extends ApiCommand {
     @Command(
             description = {
                 "Change a VM's protection level without interrupting the guest or its connections.",
-                "restart: the VM restarts on another server if its server fails.%nsystem: the VM runs in lockstep on two servers and keeps running if one fails.%nAt level system, IPv6 and VLAN-tagged traffic is dropped, because lockstep compares only IPv4. Set net.ipv4.tcp_syncookies=2 in the guest so that connections opened just before a failover also survive the next one. On outbound connections, the first data waits for a checkpoint. If a failover comes first, the guest must reconnect."
+                "restart: the VM restarts on another server if its server fails.%nsystem: the VM runs in lockstep on two servers and keeps running if one fails.%nAt level system, frames that the guest tags itself are dropped, and so is IPv6 unless the NIC has ipv6: held, because lockstep compares only IPv4. Set net.ipv4.tcp_syncookies=2 in the guest so that connections opened just before a failover also survive the next one. On outbound connections, the first data waits for a checkpoint. If a failover comes first, the guest must reconnect."
             },
             mixinStandardHelpOptions = true)
     int protect(

@@ -1,0 +1,143 @@
+package dev.belay.cli.vm;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.dataformat.yaml.YAMLGenerator;
+import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
+import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.Session;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code belay vm import}. */
+@Command(
+        name = "import",
+        description = {
+            "Import a VM from Hyper-V, XenServer, XCP-ng, VMware, Proxmox or libvirt.",
+            "Shut the source VM down first. Its files are never changed. The new VM is stopped and has level restart. Ctrl-C cancels the import and leaves nothing behind. For the export steps, see docs/migrate.md."
+        },
+        footer =
+                "%n--name=<name> sets the VM's name, or a prefix if the source has several VMs. Default: the source's name.",
+        mixinStandardHelpOptions = true)
+final class VmImportCommand extends VmSubcommand {
+    @Parameters(
+            paramLabel = "<path>",
+            description =
+                    "On the queried server: a Hyper-V export directory, or an .xva, .ova, .ovf, .vmx, Proxmox .conf or libvirt .xml file")
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private Path path;
+
+    @Option(names = "--print", description = "Show the VM file, and copy nothing")
+    private boolean print;
+
+    /** Every command inherits an option of this name, so it cannot be declared here. */
+    private Optional<String> name = Optional.empty();
+
+    @Option(
+            names = "--system",
+            paramLabel = "<system>",
+            description = "linux or windows. Required if the source does not say")
+    private Optional<String> system = Optional.empty();
+
+    @Option(
+            names = "--network",
+            paramLabel = "[SOURCE=]BRIDGE[:VLAN]",
+            description =
+                    "Attach the NICs of a source network, or all other NICs, to a bridge. Repeatable. Default: the bridge of the same name")
+    private List<String> networks = new ArrayList<>();
+
+    @Option(
+            names = "--disk",
+            paramLabel = "[ID=]PATH",
+            description =
+                    "File or block device of a disk that is not in the source's directory, such as scsi0=/dev/pve/vm-100-disk-0. Repeatable")
+    private List<String> disks = new ArrayList<>();
+
+    @Override
+    public Integer call() {
+        name = takeName();
+        return run(this::importVms);
+    }
+
+    private void importVms(Session session) throws IOException, InterruptedException {
+        var result =
+                print
+                        ? session.client().post("/imports?dryRun=true", body()).body()
+                        : copy(session);
+        if (session.json()) {
+            session.println(result.toString());
+            return;
+        }
+        var vms = result.path("vms");
+        for (var vm : vms) {
+            var vmName = vm.at("/file/name").asText();
+            // With --print, standard output is only the file.
+            vm.path("summary")
+                    .forEach(
+                            line -> (print ? session.err() : session.out()).println(line.asText()));
+            session.out().flush();
+            vm.path("warnings").forEach(line -> session.report("WARNING: " + line.asText()));
+            if (print) {
+                session.out().print((vms.size() > 1 ? "---\n" : "") + yaml(vm.path("file")));
+            } else {
+                session.println(
+                        "%1$s was imported on %2$s and is stopped. Make sure that the old VM is off, then run: belay vm start %1$s"
+                                .formatted(vmName, result.path("server").asText()));
+            }
+            session.out().flush();
+        }
+    }
+
+    private JsonNode copy(Session session) throws IOException, InterruptedException {
+        try (var lines =
+                session.client()
+                        .lines("POST", "/imports", Optional.of(ApiClient.Content.json(body())))) {
+            var done =
+                    session.follow(
+                                    lines,
+                                    String.valueOf(path.getFileName()),
+                                    "WARNING: ",
+                                    "Import failed: ")
+                            .orElseThrow(() ->
+                                    new CliException(
+                                            "Lost the connection to the server that was importing the VM.",
+                                            "Check belay vm list, and retry if the VM is missing."));
+            return ApiClient.MAPPER.readTree(done.text());
+        }
+    }
+
+    private ObjectNode body() {
+        var body = ApiClient.MAPPER.createObjectNode().put("path", absolute(path));
+        name.ifPresent(text -> body.put("name", text));
+        system.ifPresent(text -> body.put("system", text));
+        networks.forEach(body.putArray("networks")::add);
+        var list = body.putArray("disks");
+        for (var disk : disks) {
+            int start = disk.startsWith("/") ? 0 : disk.indexOf('=') + 1;
+            list.add(disk.substring(0, start) + absolute(Path.of(disk.substring(start))));
+        }
+        return body;
+    }
+
+    private static String absolute(Path file) {
+        return file.toAbsolutePath().normalize().toString();
+    }
+
+    private static String yaml(JsonNode file) throws JsonProcessingException {
+        return YAMLMapper.builder()
+                .disable(YAMLGenerator.Feature.WRITE_DOC_START_MARKER)
+                .disable(YAMLGenerator.Feature.SPLIT_LINES)
+                .enable(YAMLGenerator.Feature.MINIMIZE_QUOTES)
+                .enable(YAMLGenerator.Feature.INDENT_ARRAYS_WITH_INDICATOR)
+                .build()
+                .writeValueAsString(file);
+    }
+}

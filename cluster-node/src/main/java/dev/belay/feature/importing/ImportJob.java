@@ -1,0 +1,151 @@
+package dev.belay.feature.importing;
+
+import dev.belay.feature.vm.VmCreator;
+import dev.belay.foreign.ImportException;
+import dev.belay.foreign.disk.ImportPlan;
+import dev.belay.foreign.disk.Monitor;
+import dev.belay.foreign.disk.Staging;
+import dev.belay.http.Problem;
+import dev.belay.http.ProblemException;
+import dev.belay.input.Fields;
+import dev.belay.input.StepNews;
+import dev.belay.os.Directories;
+import dev.belay.os.Failures;
+import dev.belay.replica.GuestLine;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Copies the disks of one import and creates its VMs, reporting progress as JSON lines. Closing it
+ * cancels the import, unless the VMs are already being created.
+ */
+final class ImportJob implements GuestLine {
+    private static final Logger log = LoggerFactory.getLogger(ImportJob.class);
+
+    /** A client that is not reading by then was told that its request timed out. */
+    private static final Duration CLIENT_TIMEOUT = Duration.ofSeconds(30);
+
+    private final ImportPlan plan;
+    private final Staging staging;
+    private final VmCreator creator;
+    private final Path directory;
+    private final Monitor monitor;
+    private final StepNews news = new StepNews();
+    private final CountDownLatch hasClient = new CountDownLatch(1);
+
+    private boolean isCreating;
+
+    private ImportJob(ImportPlan plan, Staging staging, VmCreator creator) {
+        this.plan = plan;
+        this.staging = staging;
+        this.creator = creator;
+        this.directory = staging.reserve();
+        this.monitor = staging.monitor(directory);
+    }
+
+    static ImportJob start(ImportPlan plan, Staging staging, VmCreator creator) {
+        var job = new ImportJob(plan, staging, creator);
+        Thread.ofPlatform().daemon().name("import").start(job::run);
+        return job;
+    }
+
+    private void run() {
+        try {
+            if (!hasClient.await(CLIENT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
+                close();
+            }
+            monitor.check();
+            Files.createDirectories(directory);
+            Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
+            news.percent(0);
+            plan.copy(directory, monitor, news::percent);
+            create();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } catch (IOException | RuntimeException e) {
+            failed(Failures.unwrap(e));
+        } finally {
+            staging.release(directory);
+            news.end();
+        }
+    }
+
+    private void create() {
+        var specs = plan.vms().stream().map(vm -> plan.withCopiedDisks(vm, directory)).toList();
+        isCreating = true;
+        var warnings =
+                creator.create(specs.stream().map(VmFile::parsed).toList())
+                        .toCompletableFuture()
+                        .join();
+        var vms = new ArrayList<ImportResource.ImportedVm>();
+        for (int k = 0; k < specs.size(); k++) {
+            var vm = plan.vms().get(k);
+            vms.add(
+                    new ImportResource.ImportedVm(
+                            VmFile.of(specs.get(k)),
+                            vm.summary(),
+                            Stream.concat(vm.warnings().stream(), warnings.get(k).stream())
+                                    .toList()));
+        }
+        news.tell(Map.of("done", true, "server", staging.server().value(), "vms", vms));
+    }
+
+    private void failed(Throwable why) {
+        // If a VM may exist, its disks stay until the sweep finds them unused.
+        boolean mayExist =
+                isCreating
+                        && !(why instanceof ProblemException e
+                                && plan.vms().size() == 1
+                                && e.problem().code() != Problem.Code.OUTCOME_UNKNOWN);
+        try {
+            if (!mayExist) {
+                Directories.delete(directory);
+            }
+        } catch (IOException e) {
+            log.warn("Could not remove {}; will retry", directory, e);
+        }
+        news.failed(
+                switch (why) {
+                    case ImportException e ->
+                            e.getMessage() + " Nothing was changed. " + e.remedy();
+                    case ProblemException e -> e.problem().detail() + " " + e.problem().hint();
+                    default -> {
+                        log.warn("The import into {} failed", directory, why);
+                        yield "%s. %s"
+                                .formatted(
+                                        Fields.shown(why.toString(), 300),
+                                        mayExist
+                                                ? "The VM may have been created; check belay vm list."
+                                                : "Nothing was changed. Check the storage and the node's log.");
+                    }
+                });
+    }
+
+    @Override
+    public byte[] read() throws IOException {
+        hasClient.countDown();
+        return news.next();
+    }
+
+    @Override
+    public void write(byte[] bytes) {
+        throw new UnsupportedOperationException("An import's progress is read-only.");
+    }
+
+    @Override
+    public void close() {
+        monitor.abort(new ImportException("The import was canceled.", "Start it again."));
+        hasClient.countDown();
+        news.end();
+    }
+}

@@ -1,0 +1,218 @@
+package dev.belay.foreign.disk;
+
+import dev.belay.foreign.ImportException;
+import java.io.BufferedInputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.channels.NonWritableChannelException;
+import java.nio.channels.SeekableByteChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.zip.GZIPInputStream;
+import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
+import org.apache.commons.compress.archivers.tar.TarFile;
+import org.apache.commons.compress.compressors.gzip.GzipCompressorInputStream;
+import org.apache.commons.compress.compressors.zstandard.ZstdCompressorInputStream;
+import org.apache.commons.compress.compressors.zstandard.ZstdUtils;
+import org.apache.commons.io.input.ProxyInputStream;
+import org.jspecify.annotations.Nullable;
+
+/** Opens tar files, with limits on what their headers can cost. */
+final class Archives {
+    /** The library keeps headers in memory. This is enough for thousands of files. */
+    private static final long MAX_HEADER_BYTES = 4 << 20;
+
+    private static final int BUFFER = 1 << 20;
+
+    private Archives() {}
+
+    static boolean isArchive(byte[] head) {
+        return isGzip(head)
+                || isZstd(head)
+                || TarArchiveInputStream.matches(head, head.length)
+                // XenServer writes headers without the ustar mark.
+                || new String(head, StandardCharsets.ISO_8859_1).startsWith("ova.xml\0");
+    }
+
+    static boolean isGzip(byte[] head) {
+        return GzipCompressorInputStream.matches(head, head.length);
+    }
+
+    static boolean isZstd(byte[] head) {
+        return ZstdUtils.matches(head, head.length);
+    }
+
+    /** Returns the regular files in an uncompressed tar file, by name. Reads only the headers. */
+    static Map<String, Slice> members(Path file) throws IOException {
+        var members = new LinkedHashMap<String, Slice>();
+        try (var channel = new HeaderChannel(FileChannel.open(file));
+                var tar = new TarFile(channel)) {
+            for (var entry : tar.getEntries()) {
+                if (isPlain(entry)) {
+                    var name = entry.getName().replaceFirst("^\\./", "");
+                    members.putIfAbsent(
+                            name,
+                            new Slice(
+                                    Slice.shown(file + "/" + name),
+                                    file,
+                                    entry.getDataOffset(),
+                                    entry.getSize(),
+                                    true));
+                }
+            }
+        } catch (IOException | IllegalArgumentException e) {
+            throw damaged(file, e.getMessage());
+        }
+        return members;
+    }
+
+    private static boolean isPlain(TarArchiveEntry entry) {
+        return entry.isFile() && !entry.isLink() && !entry.isSymbolicLink() && !entry.isSparse();
+    }
+
+    static ImportException damaged(Path file, @Nullable String why) {
+        return new ImportException(
+                "The archive %s is truncated or damaged: %s."
+                        .formatted(
+                                Slice.shown(file),
+                                why == null ? "it ends too early" : Slice.shown(why)),
+                "Export or copy it again.");
+    }
+
+    /** Reads a tar file once, from its start. It may be compressed with gzip or zstd. */
+    static final class Sequence implements AutoCloseable {
+        private final Path file;
+        private final FileChannel channel;
+        private final TarArchiveInputStream tar;
+        private long allowance;
+
+        Sequence(Path file) throws IOException {
+            this.file = file;
+            var head = Slice.of(file).head(8);
+            this.channel = FileChannel.open(file);
+            try {
+                var raw = new BufferedInputStream(Channels.newInputStream(channel), BUFFER);
+                this.tar =
+                        new TarArchiveInputStream(
+                                limited(
+                                        isGzip(head)
+                                                ? new GZIPInputStream(raw, BUFFER)
+                                                : isZstd(head)
+                                                        ? new ZstdCompressorInputStream(raw)
+                                                        : raw));
+            } catch (IOException e) {
+                channel.close();
+                throw damaged(file, e.getMessage());
+            }
+        }
+
+        private InputStream limited(InputStream in) {
+            return new ProxyInputStream(in) {
+                @Override
+                protected void afterRead(int bytes) throws IOException {
+                    allowance -= Math.max(0, bytes);
+                    if (allowance < 0) {
+                        throw new IOException("a header is too large");
+                    }
+                }
+            };
+        }
+
+        /** Returns the next entry. The content of the previous one must have been read. */
+        Optional<TarArchiveEntry> next() {
+            allowance = MAX_HEADER_BYTES;
+            try {
+                return Optional.ofNullable(tar.getNextEntry());
+            } catch (IOException | IllegalArgumentException e) {
+                throw damaged(file, e.getMessage());
+            }
+        }
+
+        byte[] content(TarArchiveEntry entry, int limit) {
+            if (entry.getSize() > limit || entry.isSparse()) {
+                throw damaged(file, entry.getName() + " is larger than " + (limit >> 20) + " MiB");
+            }
+            allowance = entry.getSize();
+            var bytes = new byte[(int) entry.getSize()];
+            try {
+                if (tar.readNBytes(bytes, 0, bytes.length) < bytes.length) {
+                    throw new EOFException();
+                }
+                return bytes;
+            } catch (IOException e) {
+                throw damaged(file, e.getMessage());
+            }
+        }
+
+        double fractionRead() throws IOException {
+            return (double) channel.position() / channel.size();
+        }
+
+        @Override
+        public void close() throws IOException {
+            tar.close();
+        }
+    }
+
+    private static final class HeaderChannel implements SeekableByteChannel {
+        private final FileChannel file;
+        private long total;
+
+        HeaderChannel(FileChannel file) {
+            this.file = file;
+        }
+
+        @Override
+        public int read(ByteBuffer into) throws IOException {
+            total += into.remaining();
+            if (total > MAX_HEADER_BYTES) {
+                throw new IOException("its headers exceed 4 MiB");
+            }
+            return file.read(into);
+        }
+
+        @Override
+        public long position() throws IOException {
+            return file.position();
+        }
+
+        @Override
+        public SeekableByteChannel position(long position) throws IOException {
+            file.position(position);
+            return this;
+        }
+
+        @Override
+        public long size() throws IOException {
+            return file.size();
+        }
+
+        @Override
+        public int write(ByteBuffer from) {
+            throw new NonWritableChannelException();
+        }
+
+        @Override
+        public SeekableByteChannel truncate(long size) {
+            throw new NonWritableChannelException();
+        }
+
+        @Override
+        public boolean isOpen() {
+            return file.isOpen();
+        }
+
+        @Override
+        public void close() throws IOException {
+            file.close();
+        }
+    }
+}

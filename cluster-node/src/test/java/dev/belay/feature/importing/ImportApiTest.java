@@ -1,0 +1,303 @@
+package dev.belay.feature.importing;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.foreign.Exports;
+import dev.belay.foreign.disk.Staging;
+import dev.belay.http.TestNode;
+import dev.belay.qemu.QemuLab;
+import dev.belay.qemu.disk.ImportedDisks;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
+import org.apache.commons.codec.digest.DigestUtils;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** Real files and a real qemu-img, behind the real API and a fake cluster. */
+@Tag("guests")
+class ImportApiTest {
+    private static final int MIB = 1 << 20;
+
+    @TempDir Path dir;
+    private ToLongFunction<Path> freeSpace = _ -> Long.MAX_VALUE;
+    private Staging staging;
+    private Path imports;
+    private TestNode node;
+    private Exports exports;
+
+    @BeforeEach
+    void start() throws IOException {
+        var settings = QemuLab.settings(dir, "alpha", "BELAY_QEMU");
+        imports = ImportedDisks.of(settings).root();
+        staging = new Staging(settings, path -> freeSpace.applyAsLong(path));
+        node = new TestNode(admin -> admin.staging = Optional.of(staging));
+        var bytes = new byte[12 * MIB];
+        new Random(1).nextBytes(bytes);
+        Arrays.fill(bytes, 6 * MIB, 11 * MIB, (byte) 0);
+        exports =
+                new Exports(
+                        dir.resolve("source"),
+                        Files.write(dir.resolve("disk"), bytes),
+                        "Web Server",
+                        "52:54:00:00:00:01",
+                        false);
+    }
+
+    @AfterEach
+    void stop() {
+        node.close();
+    }
+
+    private TestNode.Answer send(String query, Path path, String more) {
+        return node.send(
+                "POST",
+                "/api/v1/imports" + query,
+                "application/json",
+                "{\"path\": \"%s\", \"system\": \"linux\"%s}".formatted(path, more));
+    }
+
+    private String importing(Path path) {
+        return send("", path, ", \"networks\": [\"LAN=br0:20\"]").raw().body();
+    }
+
+    private List<Path> files(Path root) throws IOException {
+        try (var all = Files.exists(root) ? Files.walk(root) : Stream.<Path>empty()) {
+            return all.filter(Files::isRegularFile).sorted().toList();
+        }
+    }
+
+    private List<Path> staged() throws IOException {
+        return files(imports);
+    }
+
+    private List<String> sourceSums() throws IOException {
+        var sums = new ArrayList<String>();
+        for (var file : files(exports.directory())) {
+            sums.add(file + DigestUtils.sha256Hex(Files.readAllBytes(file)));
+        }
+        return sums;
+    }
+
+    private void assertRefused(Path path, String... words) throws IOException {
+        assertThat(importing(path)).contains(words).contains("Nothing was changed");
+        assertThat(node.admin.vms()).isEmpty();
+        assertThat(staged()).isEmpty();
+    }
+
+    private static void truncate(Path file) throws IOException {
+        try (var open = new RandomAccessFile(file.toFile(), "rw")) {
+            open.setLength(open.length() / 2);
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void eachFormatGivesTheSameDiskAndLeavesTheSourceAlone(Exports.Format format)
+            throws IOException {
+        var path = exports.write(format);
+        var before = sourceSums();
+
+        assertThat(importing(path)).contains("\"done\":true");
+
+        var spec = node.admin.vms().getFirst().vm().spec();
+        assertThat(spec.name().value()).isEqualTo("web-server");
+        assertThat(spec.nics().getFirst().vlan()).contains(20);
+        assertThat(spec.disks().getFirst().sizeMiB()).isEqualTo(12);
+        assertThat(staged()).containsExactly(Path.of(spec.disks().getFirst().path().orElseThrow()));
+        assertThat(Files.mismatch(staged().getFirst(), exports.disk())).isEqualTo(-1);
+        assertThat(sourceSums()).isEqualTo(before);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "OVA, vm.ova",
+        "OVF, disk.vmdk.gz",
+        "VMX, base-flat.vmdk",
+        "HYPER_V, Virtual Hard Disks/c.vhdx",
+        "HYPER_V, Virtual Hard Disks/c_1.avhdx",
+        "HYPER_V_XML, Virtual Hard Disks/c.vhd",
+        "XVA, vm.xva",
+        "PROXMOX, vm-100-disk-0.raw",
+        "LIBVIRT, base.qcow2"
+    })
+    void aTruncatedFileIsRefused(Exports.Format format, String file) throws IOException {
+        var path = exports.write(format);
+        truncate(exports.directory().resolve(file));
+
+        assertRefused(path, Path.of(file).getFileName().toString(), " it again");
+    }
+
+    @Test
+    void aTruncatedPartOfASplitVmdkIsRefused() throws IOException {
+        Files.createDirectories(exports.directory());
+        var vmdk = exports.directory().resolve("split.vmdk").toString();
+        try (var raw = new RandomAccessFile(exports.disk().toFile(), "rw")) {
+            raw.seek(2L << 30);
+            raw.write("x".repeat(2 * MIB).getBytes(StandardCharsets.US_ASCII));
+        }
+        Exports.img(
+                "convert",
+                "-f",
+                "raw",
+                "-O",
+                "vmdk",
+                "-o",
+                "subformat=twoGbMaxExtentSparse",
+                exports.disk().toString(),
+                vmdk);
+        truncate(exports.directory().resolve("split-s002.vmdk"));
+
+        assertRefused(
+                Files.write(exports.directory().resolve("vm.vmx"), exports.files(vmdk).vmx()),
+                "split-s002.vmdk is truncated");
+    }
+
+    @Test
+    void twoDisksThatResolveToOneFileAreRefused() throws IOException {
+        var conf = exports.write(Exports.Format.PROXMOX);
+        Files.writeString(conf, "virtio1: other:vm-100-disk-0\n", StandardOpenOption.APPEND);
+
+        assertRefused(conf, "both resolve to", "--disk");
+    }
+
+    @Test
+    void aWrongChecksumIsRefused() throws IOException {
+        var ovf = exports.write(Exports.Format.OVF);
+        Files.writeString(ovf.resolveSibling("vm.mf"), "SHA1(disk.vmdk.gz)= " + "0".repeat(40));
+
+        assertRefused(ovf, "disk.vmdk.gz does not match its SHA-1 checksum");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"VMX, base.vmdk", "HYPER_V, Virtual Hard Disks/c.vhdx", "LIBVIRT, base.qcow2"})
+    void aMissingParentIsRefused(Exports.Format format, String parent) throws IOException {
+        var path = exports.write(format);
+        Files.delete(exports.directory().resolve(parent));
+
+        assertRefused(path, "The parent disk", Path.of(parent).getFileName().toString());
+    }
+
+    @Test
+    void aCheckpointOfAnotherParentIsRefused() throws IOException {
+        var path = exports.write(Exports.Format.HYPER_V);
+        Exports.img(
+                "create",
+                "-f",
+                "vhdx",
+                path.resolve("Virtual Hard Disks/c.vhdx").toString(),
+                "12M");
+
+        assertRefused(path, "is not the parent");
+    }
+
+    @Test
+    void anExtentOrParentOutsideTheDirectoryIsNotRead() throws IOException {
+        var vmx = exports.write(Exports.Format.VMX);
+        var base = vmx.resolveSibling("base.vmdk");
+        Files.writeString(
+                base, Files.readString(base).replace("base-flat.vmdk", exports.disk().toString()));
+        assertRefused(vmx, exports.disk().toString(), "not a regular file inside");
+
+        var xml = exports.write(Exports.Format.LIBVIRT);
+        Exports.img(
+                "rebase",
+                "-u",
+                "-F",
+                "raw",
+                "-b",
+                "../disk",
+                xml.resolveSibling("top.qcow2").toString());
+        assertRefused(xml, "../disk", "not a regular file inside");
+    }
+
+    @Test
+    void aHeaderThatAGuestWroteIntoItsRawDiskStaysData() throws IOException {
+        var conf = exports.write(Exports.Format.PROXMOX);
+        var raw = conf.resolveSibling("vm-100-disk-0.raw");
+        Exports.img("create", "-f", "qcow2", "-F", "raw", "-b", "100.conf", raw.toString(), "12M");
+        try (var open = new RandomAccessFile(raw.toFile(), "rw")) {
+            open.setLength(12 * MIB);
+        }
+
+        importing(conf);
+
+        assertThat(Files.mismatch(staged().getFirst(), raw)).isEqualTo(-1);
+    }
+
+    @Test
+    void aDiskThatUnpacksBeyondTheFreeSpaceIsRefused() throws IOException {
+        Files.write(exports.disk(), "x".repeat(64 * MIB).getBytes(StandardCharsets.US_ASCII));
+        freeSpace = _ -> (1L << 30) + 32 * MIB;
+        assertRefused(exports.write(Exports.Format.OVA), "need 64 MiB", "Free up space");
+
+        // An XVA's size is unknown until it is unpacked.
+        freeSpace = path -> path.toFile().list().length == 0 ? 2L << 30 : 0;
+        assertRefused(exports.write(Exports.Format.XVA), "not completely unpacked");
+    }
+
+    @Test
+    void anUnknownNetworkOrATakenNameIsRefusedBeforeCopying() throws IOException {
+        var conf = exports.write(Exports.Format.PROXMOX);
+
+        var unknown = send("", conf, "");
+        assertThat(unknown.status()).isEqualTo(422);
+        assertThat(unknown.raw().body()).contains("LAN", "--network");
+
+        node.create("web-server");
+        assertThat(send("", conf, ", \"networks\": [\"br0\"]").status()).isEqualTo(409);
+        assertThat(staged()).isEmpty();
+    }
+
+    @Test
+    void aPreviewCopiesNothingAndOnlyWarnsOfAMissingDisk() throws IOException {
+        var conf = exports.write(Exports.Format.PROXMOX);
+        Files.delete(conf.resolveSibling("vm-100-disk-0.raw"));
+
+        var vm = send("?dryRun=true", conf, ", \"networks\": [\"br0\"]").body().at("/vms/0");
+
+        assertThat(vm.at("/file/nics/0/mac").asText()).isEqualTo(exports.mac());
+        assertThat(vm.path("warnings").toString()).contains("--disk virtio0=PATH");
+        assertRefused(conf, "--disk virtio0=PATH");
+        assertThat(
+                        send(
+                                        "",
+                                        conf,
+                                        ", \"networks\": [\"br0\"], \"disks\": [\"virtio0=%s\"]"
+                                                .formatted(exports.disk()))
+                                .raw()
+                                .body())
+                .contains("\"done\":true");
+    }
+
+    @Test
+    void filesAreRemovedOnlyAfterNoVmHasNeededThemForAWhile() throws IOException {
+        importing(exports.write(Exports.Format.PROXMOX));
+        var needed = List.of(staged().getFirst().toString());
+        long later = 2 * Staging.GRACE.toNanos();
+
+        staging.sweep(() -> needed, 0);
+        staging.sweep(() -> needed, later);
+        staging.sweep(List::of, later);
+        assertThat(staged()).hasSize(1);
+
+        staging.sweep(List::of, 2 * later);
+        assertThat(staged()).isEmpty();
+    }
+}

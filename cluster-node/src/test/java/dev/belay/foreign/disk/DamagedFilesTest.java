@@ -1,0 +1,215 @@
+package dev.belay.foreign.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.belay.foreign.Exports;
+import dev.belay.foreign.ForeignFiles;
+import dev.belay.foreign.ImportException;
+import dev.belay.foreign.VhdxWriter;
+import dev.belay.qemu.NoQemu;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.zip.GZIPOutputStream;
+import org.apache.commons.compress.compressors.zstandard.ZstdCompressorOutputStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The parsers that need no qemu-img. Run longer with -Dfuzz.rounds=N. */
+class DamagedFilesTest {
+    private static final int MIB = 1 << 20;
+    private static final int ROUNDS = Integer.getInteger("fuzz.rounds", 60);
+
+    @TempDir Path dir;
+
+    private Monitor monitor() {
+        return new Monitor(NoQemu.in(dir, Optional.empty()), dir, _ -> Long.MAX_VALUE);
+    }
+
+    /** Each MiB has zeros, noise, or a few sectors of noise. */
+    private Path disk(String name, Random random, int mebibytes) throws IOException {
+        var bytes = new byte[mebibytes * MIB];
+        for (int block = 0; block < mebibytes; block++) {
+            var noise =
+                    new byte[List.of(0, MIB, 512 * random.nextInt(1, 9)).get(random.nextInt(3))];
+            random.nextBytes(noise);
+            int start = 512 * random.nextInt((MIB - noise.length) / 512 + 1);
+            System.arraycopy(noise, 0, bytes, block * MIB + start, noise.length);
+        }
+        return Files.write(dir.resolve(name), bytes);
+    }
+
+    private Path checkpoint(Path before, Path after) throws IOException {
+        var child = dir.resolve("child.avhdx");
+        VhdxWriter.checkpoint(
+                child, Files.write(dir.resolve("parent.vhdx"), new byte[MIB]), before, after);
+        return child;
+    }
+
+    private void apply(Path checkpoint, Path raw) throws IOException {
+        try (var channel = FileChannel.open(checkpoint);
+                var target = new RawFile(raw, monitor())) {
+            new Vhdx(channel, "child").changes(target::write, _ -> {});
+        }
+    }
+
+    private Path extract(Path xva, long size) throws IOException {
+        var raw = dir.resolve("extracted.raw");
+        Files.deleteIfExists(raw);
+        XvaDisks.extract(
+                xva,
+                Map.of(ForeignFiles.XVA_DISK, new XvaDisks.Target(raw, size)),
+                monitor(),
+                _ -> {});
+        return raw;
+    }
+
+    private Exports exports(Path disk) {
+        return new Exports(dir.resolve("export"), disk, "web", "52:54:00:00:00:01", false);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3})
+    void aCheckpointTurnsItsParentIntoTheNewerDisk(int seed) throws IOException {
+        var random = new Random(seed);
+        var before = disk("before", random, 8);
+        var after = disk("after", random, 8);
+
+        apply(checkpoint(before, after), before);
+
+        assertThat(Files.mismatch(before, after)).isEqualTo(-1);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, 2})
+    void anXvaGivesBackItsDiskWithEachCompressionAndChecksum(int seed) throws IOException {
+        var disk = disk("disk", new Random(seed), 8);
+        var compression =
+                List.<Exports.Compression>of(
+                                out -> out, GZIPOutputStream::new, ZstdCompressorOutputStream::new)
+                        .get(seed);
+
+        var xva = exports(disk).xva(compression, seed == 1 ? ".checksum" : ".xxhash");
+
+        assertThat(Export.open(xva).isXva()).isTrue();
+        assertThat(Files.mismatch(extract(xva, 8 * MIB), disk)).isEqualTo(-1);
+    }
+
+    @Test
+    void aDamagedCheckpointIsReadOrRefusedButNeverCrashes() throws IOException {
+        var random = new Random(4);
+        var child = checkpoint(disk("before", random, 4), disk("after", random, 4));
+        var structures =
+                List.of(
+                        64 << 10,
+                        192 << 10,
+                        MIB,
+                        MIB + 96,
+                        MIB + (64 << 10),
+                        2 * MIB,
+                        2 * MIB + 8 * 4096);
+        int refused = 0;
+        try (var channel =
+                FileChannel.open(child, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+            for (int round = 0; round < 10 * ROUNDS; round++) {
+                int at = structures.get(random.nextInt(structures.size())) + random.nextInt(80);
+                var original = ByteBuffer.allocate(random.nextInt(1, 5));
+                channel.read(original, at);
+                var noise = new byte[original.limit()];
+                random.nextBytes(noise);
+                channel.write(ByteBuffer.wrap(noise), at);
+                try {
+                    var vhdx = new Vhdx(channel, "child");
+                    vhdx.changes(
+                            (offset, _, length) ->
+                                    assertThat(offset + length).isBetween(1L, vhdx.size()),
+                            _ -> {});
+                } catch (ImportException _) {
+                    refused++;
+                }
+                channel.write(original.flip(), at);
+            }
+        }
+        assertThat(refused).isPositive();
+    }
+
+    /** A lost checksum of the last chunk, or a lost end mark, costs no data. */
+    @Test
+    void aDamagedXvaIsRefusedUnlessItsDiskIsIntact() throws IOException {
+        var random = new Random(5);
+        var disk = disk("disk", random, 3);
+        var xva = exports(disk).xva(out -> out, ".xxhash");
+        var original = Files.readAllBytes(xva);
+        for (int round = 0; round < ROUNDS; round++) {
+            var bytes =
+                    round % 2 == 0
+                            ? original.clone()
+                            : Arrays.copyOf(original, random.nextInt(original.length));
+            if (round % 2 == 0) {
+                bytes[random.nextInt(random.nextBoolean() ? 8192 : bytes.length)] ^=
+                        (byte) random.nextInt(1, 256);
+            }
+            Files.write(xva, bytes);
+            try {
+                assertThat(Files.mismatch(extract(xva, 3 * MIB), disk))
+                        .as("round %d", round)
+                        .isEqualTo(-1);
+                assertThat(Archives.members(xva).values())
+                        .allMatch(member -> member.offset() + member.length() <= bytes.length);
+            } catch (ImportException e) {
+                assertThat(e).hasMessageContaining("truncated or damaged");
+            }
+        }
+    }
+
+    @Test
+    void aManifestIsParsedOrRefused() {
+        var random = new Random(6);
+        var manifest =
+                "SHA1(a (1).ovf)= %s\r\nSHA256(b.vmdk) = %s\n"
+                        .formatted("A".repeat(40), "b".repeat(64));
+        assertThat(FileChecksum.parse(manifest))
+                .containsEntry("a (1).ovf", new FileChecksum.Expected("1", "a".repeat(40)))
+                .containsKey("b.vmdk");
+        for (int round = 0; round < 10 * ROUNDS; round++) {
+            var text = new StringBuilder(manifest);
+            text.setCharAt(random.nextInt(text.length()), (char) random.nextInt(128));
+            try {
+                assertThat(FileChecksum.parse(text.toString()).values())
+                        .allMatch(sum -> Set.of("1", "256", "512").contains(sum.algorithm()));
+            } catch (ImportException e) {
+                assertThat(e).hasMessageContaining("invalid line");
+            }
+        }
+    }
+
+    @Test
+    void referencesStayInsideTheSourcesDirectory() throws IOException {
+        var root = Files.createDirectory(dir.resolve("source")).toRealPath();
+        var secret = Files.writeString(dir.resolve("secret"), "");
+        var own = Files.writeString(root.resolve("own.vmdk"), "");
+        Files.createSymbolicLink(root.resolve("link"), secret);
+        var directory = new SourceDirectory(root);
+
+        assertThat(directory.find("C:\\VMs\\own.vmdk", root)).contains(own);
+        assertThat(directory.find("/vmfs/volumes/a/own.vmdk", root)).contains(own);
+        assertThat(directory.find(secret.toString(), root)).isEmpty();
+        assertThat(directory.find(root + "/../secret", root)).isEmpty();
+        for (var reference : List.of("../secret", "..\\secret", "link")) {
+            assertThatThrownBy(() -> directory.find(reference, root))
+                    .hasMessageContaining("inside " + root);
+        }
+    }
+}
