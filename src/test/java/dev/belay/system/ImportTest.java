@@ -45,9 +45,19 @@ class ImportTest {
                         DebianServer.file("disk").toString(),
                         name,
                         DebianServer.mac(server.address()));
+        var description = Path.of(source.lines().toList().getLast());
+        if (format.equals("PROXMOX") || format.equals("LIBVIRT")) {
+            // This guest has no virtio drivers.
+            Files.writeString(
+                    description,
+                    Files.readString(description)
+                            .replace("virtio0", "sata0")
+                            .replace("dev=\"vda\" bus=\"virtio\"", "dev=\"sda\" bus=\"sata\"")
+                            .replace("virtio", "e1000e"));
+        }
         var words =
                 "../../belay vm import %s --system linux --network LAN=br0 --lab %s"
-                        .formatted(source.lines().toList().getLast(), lab.name());
+                        .formatted(description, lab.name());
 
         assertThat(Script.run((words + " --print").split(" ")))
                 .contains("firmware: uefi", "bridge: br0");
