@@ -28,8 +28,9 @@ public final class Descriptions {
     public static List<ForeignVm> read(byte[] content) {
         if (content.length > MAX_BYTES) {
             throw new ImportException(
-                    "The description is larger than %d MiB.".formatted(MAX_BYTES / Values.MIB),
-                    "Specify the VM's description rather than a disk, or export fewer VMs at a time.");
+                    "The file is larger than %d MiB, so it is not a VM description."
+                            .formatted(MAX_BYTES / Values.MIB),
+                    "Specify the VM's description, or export fewer VMs at a time. For a disk alone, use belay image add.");
         }
         if (Vmcx.matches(content)) {
             return List.of(HyperV.read(Vmcx.parse(content)));

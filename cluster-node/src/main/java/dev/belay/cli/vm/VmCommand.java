@@ -379,8 +379,10 @@ public final class VmCommand extends ApiCommand {
             if (mirrored.isPresent()) {
                 session.err()
                         .println(
-                                "The VM's mirrored disks were kept. To reuse them: belay vm create -f <file> --with-old-disks. To list or remove them: belay vm disks %s."
-                                        .formatted(name));
+                                mirrored.get().body().path("epoch").asLong() == 0
+                                        ? "The VM never started, so any disks that were imported for it are removed."
+                                        : "The VM's mirrored disks were kept. To reuse them: belay vm create -f <file> --with-old-disks. To list or remove them: belay vm disks %s."
+                                                .formatted(name));
             }
         });
     }

@@ -98,6 +98,15 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
                     "The source has a VM without a disk.",
                     "Save the output of --print, add a disk to it, and run belay vm create -f.");
         }
+        for (var vm : api.reader().vms()) {
+            var name = vm.vm().spec().name();
+            if (plan.vms().stream().anyMatch(one -> one.spec().name().equals(name))) {
+                throw new ProblemException(
+                        Problem.Code.NAME_TAKEN,
+                        "A VM named '%s' already exists. Nothing was changed.".formatted(name),
+                        "Choose another name with --name.");
+            }
+        }
         // Only this server will have the disks at the first start.
         var here = new Placement(List.of(self), List.of(), List.of());
         return creator.check(

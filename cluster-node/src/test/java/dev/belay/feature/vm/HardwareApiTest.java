@@ -52,6 +52,22 @@ class HardwareApiTest {
     }
 
     @Test
+    void aUuidThatIsInUseGetsAWarning() {
+        var uuid = create("").path("uuid").asText();
+
+        var twin =
+                node.send(
+                        "POST",
+                        "/api/v1/vms?start=false",
+                        "application/yaml",
+                        "{name: twin, memoryMiB: 64, uuid: %s, disks: [{name: root, kind: mirrored, sizeMiB: 8}]}"
+                                .formatted(uuid));
+
+        assertThat(twin.body().path("warnings").toString())
+                .contains("UUID is also used by VM 'web'");
+    }
+
+    @Test
     void aNewVmStoresItsCpuLevelUuidAndRng() {
         var vm = create("");
 
