@@ -38,6 +38,8 @@ class WindowsHardwareTest {
 
     private final Cluster cluster = new Cluster(LAB.lab());
     private final List<String> secrets = new ArrayList<>();
+
+    @SuppressWarnings("NullAway.Init") // The test creates it first.
     private Guest guest;
 
     @Test
