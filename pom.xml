@@ -126,6 +126,12 @@
           </exclusion>
         </exclusions>
       </dependency>
+      <!-- The console's load graphs: small, and without a build step. -->
+      <dependency>
+        <groupId>org.webjars.npm</groupId>
+        <artifactId>uplot</artifactId>
+        <version>1.6.30</version>
+      </dependency>
       <!-- Hashes of passwords (Argon2id), and certificates: Java makes neither. -->
       <dependency>
         <groupId>org.bouncycastle</groupId>

@@ -43,7 +43,8 @@ check_types() { # <file>…
     const [tools, ...files] = process.argv.slice(1).map((file) => require("path").resolve(file));
     // The console serves lit-html beside its own files.
     const rootDirs = [`${process.cwd()}/cluster-node/src/main/resources/dev/belay/console`, `${tools}/node_modules/lit-html`];
-    console.log(JSON.stringify({ extends: `${tools}/tsconfig.json`, compilerOptions: { rootDirs }, files }));
+    const paths = { uplot: [`${tools}/node_modules/uplot`] };
+    console.log(JSON.stringify({ extends: `${tools}/tsconfig.json`, compilerOptions: { rootDirs, paths }, files }));
   ' "$tools" "$@" >"$belay_staging/tsconfig.json"
   output=$("$tools/node_modules/.bin/tsc" --pretty false --project "$belay_staging" 2>&1) && return
   errors=$(awk -F '(' 'NR == FNR { exempt[$0]; next } /^[^ ]/ { hide = ($1 in exempt) } !hide' "$here/exempt.txt" - <<<"$output")

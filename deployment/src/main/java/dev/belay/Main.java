@@ -19,7 +19,9 @@ import picocli.CommandLine.Command;
 public final class Main {
     private Main() {}
 
-    public static void main(String[] words) {
+    public static void main(String[] typed) {
+        var words =
+                typed.length > 1 && typed[1].equals("--config") ? typed : CliCommands.usual(typed);
         // A node that has died is missed, so it starts without the other commands being put
         // together.
         if (words.length > 0 && words[0].equals("node")) {

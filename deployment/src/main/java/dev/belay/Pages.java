@@ -3,6 +3,7 @@ package dev.belay;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Comparator;
 import picocli.AutoComplete;
 import picocli.CommandLine;
 import picocli.CommandLine.Help.Ansi;
@@ -31,19 +32,45 @@ public final class Pages {
             Runtime sockets and logs.
             """;
 
+    /** Completes the names of VMs, servers and images, which only a running cluster knows. */
+    static final String NAMES =
+            """
+
+            _complete_belay_names() {
+              local word=${COMP_WORDS[COMP_CWORD]} group=
+              case "$COMP_CWORD ${COMP_WORDS[1]} ${COMP_WORDS[2]}" in
+                "3 vm "create | "3 vm "import | "3 vm "restore | "3 vm "list | "3 vm "ls) ;;
+                "3 vm "*) group=vm ;;
+                "4 vm "move | "4 vm "migrate | "2 what-if "* | "2 drill "*) group=server ;;
+                "3 server "add | "3 server "list) ;;
+                "3 server "*) group=server ;;
+                "3 image "remove | "3 image "rm) group=image ;;
+              esac
+              if [[ -z $group || $word == -* ]]; then
+                _complete_belay "$@"
+                return
+              fi
+              mapfile -t COMPREPLY < <(timeout 5 "${COMP_WORDS[0]}" "$group" list 2>/dev/null |
+                awk -v word="$word" 'NR > 1 && $1 ~ /^[A-Za-z0-9._-]+$/ && substr($1, 1, length(word)) == word { print $1 }')
+            }
+            complete -F _complete_belay_names -o default belay
+            """;
+
     private Pages() {}
 
     /** Writes the pages to the folder that the first word names. */
     public static void main(String[] words) throws IOException {
         var folder = Path.of(words[0]);
         var line = Main.line();
-        Files.writeString(folder.resolve("belay.bash"), AutoComplete.bash("belay", line));
+        Files.writeString(folder.resolve("belay.bash"), AutoComplete.bash("belay", line) + NAMES);
         Files.writeString(folder.resolve("belay.1"), manual(line));
     }
 
     static String manual(CommandLine line) {
         var commands = new StringBuilder();
-        line.getSubcommands().values().forEach(command -> describe(command, commands));
+        line.getSubcommands().values().stream()
+                .sorted(Comparator.comparing(CommandLine::getCommandName))
+                .forEach(command -> describe(command, commands));
         return MANUAL.formatted(line.getCommandSpec().version()[0], commands);
     }
 
@@ -53,7 +80,10 @@ public final class Pages {
                 .append("\n.nf\n")
                 .append(plain(command.getUsageMessage(Ansi.OFF)))
                 .append(".fi\n");
-        command.getSubcommands().values().forEach(below -> describe(below, text));
+        // An alias lists its command again.
+        command.getSubcommands().values().stream()
+                .distinct()
+                .forEach(below -> describe(below, text));
     }
 
     /** Text in which man finds no orders of its own. */

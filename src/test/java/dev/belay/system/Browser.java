@@ -35,6 +35,10 @@ final class Browser implements AutoCloseable {
     static final String ENTER = "\uE007";
     static final String CTRL = "\uE009";
 
+    static final Path PICTURES = Path.of("target/pictures");
+    static final int DESK = 1280;
+    private static final int PHONE = 375;
+
     /** Without these Chromium looks for its makers' hosts. */
     private static final List<String> QUIET =
             List.of(
@@ -157,7 +161,10 @@ final class Browser implements AutoCloseable {
         var field =
                 patiently()
                         .until(
-                                () -> element("css selector", "input[name='%s']".formatted(name)),
+                                () ->
+                                        element(
+                                                "css selector",
+                                                ":is(input, textarea)[name='%s']".formatted(name)),
                                 Objects::nonNull);
         post(field + "/click", Map.of());
         press(CTRL, "a");
@@ -213,7 +220,10 @@ final class Browser implements AutoCloseable {
 
     byte[] picture() {
         return Base64.getDecoder()
-                .decode(tools("Page.captureScreenshot", Map.of()).path("data").asText());
+                .decode(
+                        tools("Page.captureScreenshot", Map.of("captureBeyondViewport", true))
+                                .path("data")
+                                .asText());
     }
 
     /** Tells what scripts have thrown since this was last asked. */
@@ -263,5 +273,44 @@ final class Browser implements AutoCloseable {
         processes.forEach(ProcessHandle::destroyForcibly);
         driver.onExit().join();
         client.shutdownNow();
+    }
+
+    /** Presses a button, and confirms. */
+    void order(String label, String... fields) {
+        submit(label, fields);
+        patiently().untilAsserted(() -> assertThat(text("dialog[open]")).isEmpty());
+    }
+
+    /** Takes pictures of the page as it is. In none may it be wider than its window. */
+    void photograph(String name) throws IOException {
+        Files.createDirectories(PICTURES);
+        for (int width : List.of(PHONE, DESK)) {
+            for (var scheme : List.of("dark", "light")) {
+                look(width, scheme);
+                var file = "%s-%d-%s.png".formatted(name, width, scheme);
+                Files.write(PICTURES.resolve(file), picture());
+                assertThat(value("document.documentElement.scrollWidth").asInt())
+                        .as("the width of %s", file)
+                        .isLessThanOrEqualTo(width);
+            }
+        }
+    }
+
+    /** Chooses a file as in the browser's file dialog. */
+    void attach(Path file) {
+        patiently()
+                .untilAsserted(() ->
+                        post(
+                                element("css selector", "[type=file]") + "/value",
+                                Map.of("text", file.toString())));
+    }
+
+    /** Opens a dialog, fills in pairs of field name and text, and confirms. */
+    void submit(String label, String... fields) {
+        click(label + "…");
+        for (int k = 0; k < fields.length; k += 2) {
+            fill(fields[k], fields[k + 1]);
+        }
+        post(element("css selector", "dialog .actions button") + "/click", Map.of());
     }
 }

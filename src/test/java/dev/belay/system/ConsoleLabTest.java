@@ -25,9 +25,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("console")
 class ConsoleLabTest {
     private static final String WITNESS = "witness";
-    private static final Path PICTURES = Path.of("target/pictures");
-    private static final int DESK = 1280;
-    private static final int PHONE = 375;
 
     /** This counts the pixels that are not black on the guest's screen, as the page shows it. */
     private static final String BRIGHT =
@@ -52,14 +49,16 @@ class ConsoleLabTest {
     @BeforeEach
     void openBrowser() throws IOException {
         browser = new Browser(folder);
-        browser.look(DESK, "light");
+        browser.look(Browser.DESK, "light");
     }
 
     @AfterEach
     void leaveAsFound() throws IOException {
         List<String> thrown;
         try (var ending = browser) {
-            Files.write(Files.createDirectories(PICTURES).resolve("last.png"), ending.picture());
+            Files.write(
+                    Files.createDirectories(Browser.PICTURES).resolve("last.png"),
+                    ending.picture());
             thrown = ending.thrown();
         }
         LAB.lab().nodes().forEach(LAB.lab()::start);
@@ -76,9 +75,10 @@ class ConsoleLabTest {
         browser.choose("Create VM");
         browser.fill("name", "web");
         browser.fill("memory", "64M");
+        browser.click("Image file on the servers");
         browser.fill("image", shouter().toString());
         browser.awaitTrue("document.querySelector('textarea').value.includes('memoryMiB: 64M')");
-        photograph("new");
+        browser.photograph("new");
         browser.choose("Create");
         browser.awaitText("h1", "web is protected");
         var first = cluster.server("web");
@@ -86,7 +86,7 @@ class ConsoleLabTest {
 
         browser.choose("Overview");
         browser.awaitText("h1", "All VMs are running");
-        photograph("overview");
+        browser.photograph("overview");
         browser.choose("What if");
         browser.awaitText(".tabs", first);
         browser.click(first);
@@ -94,7 +94,7 @@ class ConsoleLabTest {
                 "main",
                 "If %s fails now, all VMs keep running or recover".formatted(first),
                 "restarts");
-        photograph("what-if");
+        browser.photograph("what-if");
 
         open(WITNESS, "#/vm/web");
         browser.choose("Screen");
@@ -102,7 +102,19 @@ class ConsoleLabTest {
         LAB.lab().kill(first);
         browser.awaitText("main", "Running on server " + second);
         typeIntoScreen("after");
-        photograph("screen");
+        browser.order("Paste", "text", "Pa$$_1:");
+        await().atMost(Cluster.PATIENCE)
+                .untilAsserted(() ->
+                        assertThat(Api.text(LAB.lab(), "/api/v1/vms/web/console"))
+                                .contains("PA$$_1:"));
+        browser.click("Full screen");
+        browser.awaitTrue("document.fullscreenElement?.localName === 'vm-screen'");
+        browser.value("document.exitFullscreen()");
+        long written = browser.value(BRIGHT).asLong();
+        browser.order("Ctrl-Alt-Del");
+        // The firmware reboots, which clears the screen.
+        browser.awaitTrue(BRIGHT + " < " + (written - 500));
+        browser.photograph("screen");
 
         browser.choose("web");
         browser.awaitText(
@@ -111,21 +123,21 @@ class ConsoleLabTest {
                 "s total",
                 "lease expired",
                 "running on " + second);
-        photograph("vm");
+        browser.photograph("vm");
         browser.choose("Serial console");
         browser.awaitText("vm-terminal", "AFTER");
         browser.choose("Capture keyboard");
         browser.type("<b>serial");
         browser.awaitText("vm-terminal", "<B>SERIAL");
         browser.press(Browser.CTRL, "]");
-        photograph("terminal");
+        browser.photograph("terminal");
 
         browser.choose("Overview");
         browser.awaitText(".concerns", first, "What to do", "web");
-        photograph("overview-lost");
+        browser.photograph("overview-lost");
         browser.choose(second);
         browser.awaitText("h1", second + " is up");
-        photograph("server");
+        browser.photograph("server");
     }
 
     @Test
@@ -134,7 +146,7 @@ class ConsoleLabTest {
         open(WITNESS, "#/vm/shop");
         browser.awaitText("h1", "shop is protected");
 
-        order("Shut down");
+        browser.order("Shut down");
         awaitVm("/state", "Stopped");
         browser.click("Serial console");
         browser.awaitText("vm-written", "BELAY-GUEST ENDING shop");
@@ -143,33 +155,36 @@ class ConsoleLabTest {
         browser.fill("memoryMiB", "<i>much");
         browser.click("Save");
         browser.awaitText("dialog .refusal", "memoryMiB", "<i>much");
-        photograph("change");
+        browser.photograph("change");
         browser.fill("memoryMiB", "160M");
-        browser.fill("disk data", "96M");
+        browser.fill("description", "<img src=x>");
+        browser.fill("tags", "prod, Büro");
         browser.click("Save");
-        browser.awaitText("dl", "160 MiB", "mirrored, 96 MiB");
+        browser.awaitText("dl", "160 MiB", "<img src=x>", "Büro");
+        browser.order("Resize", "sizeMiB", "96M");
+        browser.awaitText("#devices", "mirrored, 96 MiB");
 
-        order("Start");
+        browser.order("Start");
         browser.awaitText("h1", "shop is protected");
         var first = cluster.server("shop");
-        order("Migrate");
+        browser.order("Migrate");
         browser.awaitText(".failover", "migrated from " + first, "s total");
         browser.click("Change protection level…");
         browser.click("system");
         browser.click("Save");
         LAB.lab().awaitLockstep("shop", Cluster.PATIENCE);
-        order("Switch over");
+        browser.order("Switch over");
         awaitVm("/primary", first);
 
-        order("Shut down");
+        browser.order("Shut down");
         awaitVm("/state", "Stopped");
-        order("Delete");
+        browser.order("Delete");
         browser.awaitText("h1", "shop not found");
         browser.click("Overview");
         browser.click(first);
-        order("Enter maintenance mode");
+        browser.order("Enter maintenance mode");
         browser.awaitText("h1", "maintenance");
-        order("Exit maintenance mode");
+        browser.order("Exit maintenance mode");
         browser.awaitText("h1", first + " is up");
     }
 
@@ -182,7 +197,7 @@ class ConsoleLabTest {
         LAB.lab().crashForGood(WITNESS);
         browser.awaitText(".old", "not responding", "another node");
         browser.awaitText("main.stale h1", "Last known");
-        photograph("cut-off");
+        browser.photograph("cut-off");
         var elsewhere = browser.value("document.querySelector('.old a').href").asText();
         LAB.lab().start(WITNESS);
         browser.awaitTrue("!document.querySelector('.old') && !!document.querySelector('.new')");
@@ -221,23 +236,16 @@ class ConsoleLabTest {
                 "(window.tabs = Array.from({length: 7}, () => window.open(location.href, '', 'popup'))).length");
         browser.awaitTrue(
                 "tabs.every((tab) => tab.document.body.innerText.includes('hung is protected'))");
-        order("Shut down");
+        browser.order("Shut down");
         browser.awaitText("h1", "hung is shutting down");
-        photograph("shutting-down");
-        order("Power off");
+        browser.photograph("shutting-down");
+        browser.order("Power off");
         browser.awaitTrue(
                 "tabs.every((tab) => tab.document.body.innerText.includes('hung is stopped'))");
     }
 
     private void open(String node, String page) {
         browser.open(LAB.lab().api(node).resolve("/" + page));
-    }
-
-    /** Presses a button, and confirms. */
-    private void order(String label) {
-        browser.click(label + "…");
-        browser.click(label);
-        browser.awaitTrue("!document.querySelector('dialog').open");
     }
 
     private void awaitVm(String field, String value) {
@@ -264,21 +272,6 @@ class ConsoleLabTest {
         browser.awaitTrue(BRIGHT + " > " + (before + 500));
         browser.press(Browser.CTRL, "]");
         assertThat(browser.text(":focus")).isEqualTo("Capture keyboard");
-    }
-
-    /** Takes pictures of the page as it is. In none may it be wider than its window. */
-    private void photograph(String name) throws IOException {
-        Files.createDirectories(PICTURES);
-        for (int width : List.of(PHONE, DESK)) {
-            for (var scheme : List.of("dark", "light")) {
-                browser.look(width, scheme);
-                var file = "%s-%d-%s.png".formatted(name, width, scheme);
-                Files.write(PICTURES.resolve(file), browser.picture());
-                assertThat(browser.value("document.documentElement.scrollWidth").asInt())
-                        .as("the width of %s", file)
-                        .isLessThanOrEqualTo(width);
-            }
-        }
     }
 
     /**

@@ -74,8 +74,50 @@ class FirstDayTest {
             browser.click("Log in");
 
             browser.awaitText("body", "ada", "web", "running and protected");
+            administer(browser);
             assertThat(browser.thrown()).isEmpty();
         }
+    }
+
+    private static void administer(Browser browser) throws IOException {
+        browser.click("Administration");
+        assertThat(result(browser, "Add server")).startsWith("belay join 10.98.0.11");
+        assertThat(result(browser, "Create token", "name", "metrics")).hasSizeGreaterThan(20);
+        assertThat(result(browser, "Add user", "name", "guest")).hasSizeGreaterThan(20);
+        browser.awaitText("main", "metrics", "invited until");
+        browser.photograph("admin");
+
+        browser.submit(
+                "Change password",
+                "password",
+                "wrong",
+                "newPassword",
+                "battery staple",
+                "again",
+                "battery staple");
+        browser.awaitText("dialog .refusal", "password");
+        browser.fill("password", "correct horse");
+        browser.click("Change password");
+        browser.click("Close");
+        browser.click("Log out");
+        browser.fill("name", "ada");
+        browser.fill("password", "battery staple");
+        browser.click("Log in");
+
+        var code = result(browser, "Reset password");
+        browser.click("Use an invitation code");
+        browser.fill("invitation", code);
+        browser.fill("password", "a third one");
+        browser.click("Log in");
+        browser.awaitText("main", "logged in as ada");
+    }
+
+    private static String result(Browser browser, String button, String... fields) {
+        browser.submit(button, fields);
+        browser.awaitText("dialog", "Close");
+        var text = browser.text("dialog .copy");
+        browser.click("Close");
+        return text;
     }
 
     private void backUpAndRestore(Machines machines) throws IOException {

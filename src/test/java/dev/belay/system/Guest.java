@@ -55,7 +55,7 @@ record Guest(String address, int timeoutMillis) {
         impatient().ask(9, "!panic");
     }
 
-    private Optional<String> ask(int port, String line) {
+    Optional<String> ask(int port, String line) {
         try (var socket = new Socket()) {
             socket.connect(new InetSocketAddress(address, port), timeoutMillis);
             socket.setSoTimeout(timeoutMillis);

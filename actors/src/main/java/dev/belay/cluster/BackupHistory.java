@@ -13,13 +13,13 @@ import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.UUID;
 
 /**
@@ -31,7 +31,7 @@ public final class BackupHistory {
 
     private String clusterId = "";
     private final Map<VmName, String> vmIds = new HashMap<>();
-    private final Set<VmName> backedUp = new HashSet<>();
+    private final Map<VmName, Set<String>> targets = new HashMap<>();
     private final Map<VmName, Deque<String>> scheduled = new HashMap<>();
     private final Map<String, SequencedMap<ServerName, StoredBackup>> latest = new HashMap<>();
 
@@ -45,12 +45,12 @@ public final class BackupHistory {
                 clusterId = clusterId.isEmpty() ? uuid("cluster " + id) : clusterId;
                 vmIds.put(vm, uuid(clusterId + " " + id));
                 scheduled.remove(vm);
-                backedUp.remove(vm);
+                targets.remove(vm);
             }
             case BackupPlanEvent.BackupTried(_, var vm, var tried) ->
                     tried.folder().ifPresent(folder -> record(vm, folder));
             case BackupPlanEvent.BackupStored(_, var vm, var backup) -> {
-                backedUp.add(vm);
+                targets.computeIfAbsent(vm, _ -> new TreeSet<>()).add(parent(backup.folder()));
                 latest.computeIfAbsent(parent(backup.folder()), _ -> new LinkedHashMap<>())
                         .putLast(backup.server(), backup);
             }
@@ -59,7 +59,16 @@ public final class BackupHistory {
     }
 
     public synchronized boolean hasBackup(VmName vm) {
-        return backedUp.contains(vm);
+        return targets.containsKey(vm);
+    }
+
+    /** Returns the directories in which this VM's backups were stored. */
+    public synchronized List<String> targets(VmName vm) {
+        return List.copyOf(targets.getOrDefault(vm, Set.of()));
+    }
+
+    public synchronized Optional<String> vmId(VmName vm) {
+        return Optional.ofNullable(vmIds.get(vm));
     }
 
     private void record(VmName vm, String folder) {

@@ -16,6 +16,7 @@ import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.Expiry;
 import dev.belay.decision.vm.fit.OutOfReach;
 import dev.belay.decision.vm.fit.RoomForAll;
+import dev.belay.decision.vm.fit.StartOrder;
 import dev.belay.decision.vm.fit.VmPriority;
 import dev.belay.decision.vm.life.VmPending;
 import dev.belay.decision.vm.state.Rights;
@@ -35,9 +36,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -72,6 +75,11 @@ public final class ClusterModel implements AutoCloseable {
 
     private final Map<ServerName, ServerState> servers = new ConcurrentHashMap<>();
     private final Map<String, Long> newest = new ConcurrentHashMap<>();
+    private final Map<VmName, Present> ordered = new ConcurrentHashMap<>();
+
+    /** VMs that started a moment ago, with the time of that start. */
+    private final Map<VmName, Instant> booting = new ConcurrentHashMap<>();
+
     private final BackupHistory backupHistory = new BackupHistory();
     private final Singletons singletons = new Singletons();
     private final Semaphore news = new Semaphore(1);
@@ -175,6 +183,9 @@ public final class ClusterModel implements AutoCloseable {
             switch (entry.event()) {
                 case VmEvent event -> {
                     var name = new VmName(id);
+                    if (event instanceof VmEvent.VmStarted) {
+                        noteBoot(name, event.at());
+                    }
                     keep(name, VmHistory.apply(vm(name), event));
                 }
                 case ServerEvent event -> {
@@ -220,8 +231,26 @@ public final class ClusterModel implements AutoCloseable {
                                                         new Expiry(at, token.pass().end()))));
     }
 
+    /** The wall clock only tells a recent start from one in the replayed history. */
+    private void noteBoot(VmName name, Instant at) {
+        if (at.plus(StartOrder.BOOT_TIME).isAfter(Instant.now())) {
+            booting.put(name, at);
+            CompletableFuture.delayedExecutor(
+                            StartOrder.BOOT_TIME.toMillis(), TimeUnit.MILLISECONDS)
+                    .execute(() -> {
+                        booting.remove(name, at);
+                        changes.incrementAndGet();
+                    });
+        }
+    }
+
     private void keep(VmName name, VmState state) {
         vms.put(name, state);
+        keep(
+                ordered,
+                name,
+                state,
+                state instanceof Present exists && !exists.vm().spec().after().isEmpty());
         keep(present, name, state, true);
         keep(active, name, state, !VmPending.isAtRest(state));
         keep(claiming, name, state, VmPriority.claim(state, Optional.empty()).isPresent());
@@ -397,17 +426,25 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     private ClusterView build(Optional<Disarming> disarming) {
-        return new ClusterView(
-                servers.entrySet().stream()
-                        .filter(entry ->
-                                !state(Singletons.MEMBERS).former().contains(entry.getKey()))
-                        .sorted(Comparator.comparing(entry -> entry.getKey().value()))
-                        .flatMap(entry -> view(entry.getKey(), entry.getValue()).stream())
-                        .toList(),
-                disarming,
-                claiming.values().stream()
-                        .flatMap(vm -> VmPriority.claim(vm, disarming).stream())
-                        .toList());
+        var plain =
+                new ClusterView(
+                        servers.entrySet().stream()
+                                .filter(entry ->
+                                        !state(Singletons.MEMBERS)
+                                                .former()
+                                                .contains(entry.getKey()))
+                                .sorted(Comparator.comparing(entry -> entry.getKey().value()))
+                                .flatMap(entry -> view(entry.getKey(), entry.getValue()).stream())
+                                .toList(),
+                        disarming,
+                        claiming.values().stream()
+                                .flatMap(vm -> VmPriority.claim(vm, disarming).stream())
+                                .toList());
+        var named =
+                ordered.values().stream()
+                        .flatMap(vm -> vm.vm().spec().after().stream())
+                        .collect(Collectors.toSet());
+        return StartOrder.withRelated(plain, active.values(), booting::containsKey, named);
     }
 
     /**

@@ -1,6 +1,7 @@
 package dev.belay.decision;
 
 import dev.belay.model.CdromSpec;
+import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.Level;
@@ -123,6 +124,13 @@ public sealed interface VmAction {
         @Override
         public RunRight right() {
             return primary;
+        }
+    }
+
+    /** Grows the disks of an instance that has no second copy. DisksGrown answers. */
+    record GrowDisks(RunRight right, List<DiskSpec> disks) implements Order {
+        public GrowDisks {
+            disks = List.copyOf(disks);
         }
     }
 

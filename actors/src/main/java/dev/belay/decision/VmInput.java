@@ -1,5 +1,6 @@
 package dev.belay.decision;
 
+import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.Level;
@@ -50,6 +51,13 @@ public sealed interface VmInput {
             this(spec, Optional.empty());
         }
     }
+
+    /**
+     * Powers the VM off, and replaces its mirrored disks with the images that {@code spec} names.
+     *
+     * @param from the specification that {@code spec} was derived from
+     */
+    record Revert(VmSpec spec, VmSpec from) implements Request {}
 
     record Start() implements Request {}
 
@@ -103,6 +111,13 @@ public sealed interface VmInput {
      * is so, and only where another server has a copy.
      */
     record DiskSilent(RunRight right, String why) implements VmInput {}
+
+    /** The instance's disks have at least these sizes. */
+    record DisksGrown(RunRight right, List<DiskSpec> disks) implements VmInput {
+        public DisksGrown {
+            disks = List.copyOf(disks);
+        }
+    }
 
     /** The guest's kernel panicked; the replica is paused. */
     record GuestPanicked(RunRight right) implements VmInput {}

@@ -32,6 +32,7 @@ import java.util.stream.Stream;
  * @param vapic whether it has the option ROM that speeds up 32-bit Windows XP and 2003. With KVM,
  *     that ROM makes a secondary fault in its memory again after each checkpoint. Empty: the VM
  *     predates this setting and has the ROM
+ * @param after the VMs that should be up before this one boots
  */
 @RecordBuilder
 public record VmSpec(
@@ -55,12 +56,17 @@ public record VmSpec(
         CloudNetwork cloudNetwork,
         boolean secureBoot2023,
         Optional<Boolean> vapic,
-        Hardware hardware)
+        Hardware hardware,
+        Optional<String> description,
+        List<String> tags,
+        List<VmName> after)
         implements VmSpecBuilder.With {
     public VmSpec {
         disks = List.copyOf(disks);
         nics = List.copyOf(nics);
         cdroms = List.copyOf(cdroms);
+        tags = List.copyOf(tags);
+        after = List.copyOf(after);
     }
 
     /** A VM whose user said nothing but its name and memory. */
@@ -86,7 +92,10 @@ public record VmSpec(
                 CloudNetwork.NONE,
                 false,
                 Optional.empty(),
-                Hardware.LEGACY);
+                Hardware.LEGACY,
+                Optional.empty(),
+                List.of(),
+                List.of());
     }
 
     /**
@@ -96,6 +105,9 @@ public record VmSpec(
      */
     public VmSpec withUnseenOf(VmSpec other) {
         return withLevel(other.level)
+                .withDescription(other.description)
+                .withTags(other.tags)
+                .withAfter(other.after)
                 .withPriority(other.priority)
                 .withShutdown(new Shutdown(other.shutdown.onPowerOff(), shutdown.seconds()));
     }

@@ -148,6 +148,9 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
             case ReplicaCommand.GoSolo(var right, var loser) -> goSolo(right, loser);
             case ReplicaCommand.Borrow(var right, var holder) -> borrow(right, holder);
             case ReplicaCommand.PutIn(var right, var drives) -> replicas.putIn(right, drives);
+            case ReplicaCommand.Grow(var right, var disks) ->
+                    replicas.grow(right, disks)
+                            .thenRun(() -> entity.accept(new VmInput.DisksGrown(right, disks)));
             case ReplicaCommand.PassCheckpoint(var right, var secondary, var asked) ->
                     pairs.passCheckpoint(right, secondary)
                             .whenComplete((_, _) ->

@@ -2,6 +2,7 @@ package dev.belay.replica;
 
 import dev.belay.decision.Past;
 import dev.belay.model.CdromSpec;
+import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
@@ -100,4 +101,10 @@ public interface Replicas {
      * News of replicas go to {@code observer}, any thread. One observer; set before anything else.
      */
     void observe(Consumer<ReplicaEvent> observer);
+
+    /**
+     * Grows the disks of a guest that runs here alone to at least these sizes. Fails if that is not
+     * possible now; {@link #trouble} tells why.
+     */
+    CompletionStage<Void> grow(RunRight replica, List<DiskSpec> disks);
 }

@@ -82,4 +82,17 @@ public interface ServerLook {
      * and returns an empty line. The primary's line reports progress and the result.
      */
     CompletionStage<GuestLine> verify(RunRight replica, boolean repair);
+
+    BackupStore backups();
+
+    /** Whether a backup, snapshot or resize is using this VM's disks here. */
+    boolean isSaving(VmName vm);
+
+    /** Reads the load counters of the server and its VMs into {@link #load}. Blocks. */
+    void sampleLoad();
+
+    LoadHistory load();
+
+    /** The bridges that VMs can be attached to. */
+    CompletionStage<List<String>> bridges();
 }

@@ -4,6 +4,7 @@ import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.decision.cluster.Outlook;
 import dev.belay.model.ClusterImage;
+import dev.belay.model.ListedBackup;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
@@ -13,6 +14,7 @@ import dev.belay.replica.DiskFile;
 import dev.belay.replica.Fitness;
 import dev.belay.replica.GuestDoor;
 import dev.belay.replica.GuestLine;
+import dev.belay.replica.LoadSample;
 import dev.belay.replica.LockstepFigures;
 import dev.belay.replica.ServerLook;
 import java.time.Duration;
@@ -163,6 +165,76 @@ public final class ServerDesk {
             opened(facts.look().backUp(job), replyTo, facts);
         }
     }
+
+    /** See {@link BackupStore#list}. */
+    public record ListBackups(
+            VmName vm, String vmId, List<String> targets, ActorRef<BackupsListed> replyTo)
+            implements ServerNode.Question {
+        @Override
+        public void answer(Facts facts) {
+            facts.look()
+                    .backups()
+                    .list(vm, vmId, targets)
+                    .thenAccept(found -> replyTo.tell(new BackupsListed(found)));
+        }
+    }
+
+    public record BackupsListed(List<ListedBackup> backups) implements Answer {}
+
+    /** See {@link BackupStore#verify}. */
+    public record VerifyBackup(String folder, ActorRef<GuestOpened> replyTo)
+            implements ServerNode.Question {
+        @Override
+        public void answer(Facts facts) {
+            opened(facts.look().backups().verify(folder), replyTo, facts);
+        }
+    }
+
+    /** See {@link BackupStore#remove}. */
+    public record RemoveBackup(String folder, ActorRef<DiskRemoved> replyTo)
+            implements ServerNode.Question {
+        @Override
+        public void answer(Facts facts) {
+            facts.look()
+                    .backups()
+                    .remove(folder)
+                    .handle((_, failure) -> Optional.ofNullable(failure).map(ServerDesk::why))
+                    .thenAccept(refusal -> replyTo.tell(new DiskRemoved(refusal)));
+        }
+    }
+
+    /** See {@link LoadHistory#of}. */
+    public record AskLoad(Optional<VmName> vm, boolean wholeDay, ActorRef<LoadTold> replyTo)
+            implements ServerNode.Question {
+        @Override
+        public void answer(Facts facts) {
+            replyTo.tell(new LoadTold(facts.look().load().of(vm, wholeDay)));
+        }
+    }
+
+    public record LoadTold(List<LoadSample> samples) implements Answer {}
+
+    /** Asks whether a VM's disks can be replaced or resized here now. */
+    public record AskStorage(VmName vm, ActorRef<StorageTold> replyTo)
+            implements ServerNode.Question {
+        @Override
+        public void answer(Facts facts) {
+            replyTo.tell(
+                    new StorageTold(
+                            facts.look().isSaving(vm), facts.look().load().diskFreeBytes()));
+        }
+    }
+
+    public record StorageTold(boolean isSaving, Optional<Long> freeBytes) implements Answer {}
+
+    public record ListBridges(ActorRef<BridgesListed> replyTo) implements ServerNode.Question {
+        @Override
+        public void answer(Facts facts) {
+            facts.look().bridges().thenAccept(names -> replyTo.tell(new BridgesListed(names)));
+        }
+    }
+
+    public record BridgesListed(List<String> names) implements Answer {}
 
     /** See {@link ServerLook#verify}. */
     public record VerifyDisks(RunRight replica, boolean repair, ActorRef<GuestOpened> replyTo)

@@ -96,6 +96,8 @@ public final class ServerSideRules {
                 }
                 case ReplicaCommand.PutIn(var right, _) ->
                         assertThat(mayRun(before)).as(where).contains(right);
+                case ReplicaCommand.Grow(var right, _) ->
+                        assertThat(mayRun(before)).as(where).contains(right);
                 case ReplicaCommand.PassCheckpoint(var right, var secondary, var asked) ->
                         assertThat(order(input))
                                 .as(where)

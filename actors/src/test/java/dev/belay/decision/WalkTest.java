@@ -58,6 +58,9 @@ class WalkTest {
     /** So many more, in which VMs change, too. */
     private static final int CHANGING = 150;
 
+    /** So many more, with reverts and growing disks. */
+    private static final int REVERTING = 400;
+
     private static final int STEPS = 200;
     private static final int CALM_STEPS = 150;
     private static final List<ServerName> SERVERS = List.of(ALPHA, BETA);
@@ -85,6 +88,38 @@ class WalkTest {
         } catch (AssertionError | RuntimeException e) {
             throw new AssertionError("seed=%d: %s".formatted(seed, e.getMessage()), e);
         }
+    }
+
+    @Test
+    void anInterruptedRevertOrResizeIsFinished() {
+        var taken = new TreeSet<String>();
+        // Odd seeds have mirrored disks.
+        LongStream.range(0, REVERTING).forEach(k -> walkVm(SEEDS + CHANGING + 2 * k + 1, taken));
+
+        assertThat(taken.stream().filter(step -> step.contains("-VmReverted-")))
+                .containsExactly("Stopped -VmReverted-> Stopped");
+        assertThat(taken)
+                .contains(
+                        "Running -DiskGrowthEnded-> Running",
+                        "Lockstep -DiskGrowthBegan-> Lockstep");
+        assertThat(
+                        List.of(
+                                "Starting",
+                                "Running",
+                                "Copying",
+                                "Lockstep",
+                                "GoingSolo",
+                                "Stopping",
+                                "FailingOver"))
+                .allMatch(state -> taken.contains("%1$s -RevertRequested-> %1$s".formatted(state)));
+    }
+
+    private static VmInput anyDiskChange(RandomGenerator random, VmSpec now) {
+        var disk = now.disks().getFirst();
+        return random.nextBoolean()
+                ? new VmInput.Change(now.withDisks(List.of(disk.withSizeMiB(disk.sizeMiB() + 1))))
+                : new VmInput.Revert(
+                        now.withDisks(List.of(disk.withPath("/backup/" + random.nextInt(3)))), now);
     }
 
     /** The walks are worth their time only if they go everywhere that the pictures show. */
@@ -126,6 +161,11 @@ class WalkTest {
                     seed >= SEEDS && random.nextInt(12) == 0
                             ? anyChange(random, state, spec)
                             : anyVmInput(random, state, spec);
+            if (seed >= SEEDS + CHANGING
+                    && state instanceof VmState.Present present
+                    && random.nextInt(25) == 0) {
+                input = anyDiskChange(random, present.vm().spec());
+            }
             state = take(state, anyView(random), input, history, taken);
         }
         for (int step = 0; step < CALM_STEPS && !isDone(state); step++) {
@@ -159,6 +199,11 @@ class WalkTest {
     }
 
     private static boolean isDone(VmState state) {
+        if (state instanceof VmState.Present present
+                && (present.vm().wish().revert().isPresent()
+                        || (present.vm().isGrowing() && present.vm().isWanted()))) {
+            return false;
+        }
         return switch (state) {
             case VmState.Absent _ -> true;
             case VmState.Stopped s ->
@@ -193,6 +238,8 @@ class WalkTest {
             case VmState.Running s when s.vm().mirror().filter(m -> !lives(m)).isPresent() ->
                     lost(s.vm().mirror().get());
             case VmState.Running s when s.vm().mirror().isPresent() -> new VmInput.Tick();
+            case VmState.Running s when s.vm().isGrowing() ->
+                    new VmInput.DisksGrown(s.right(), s.vm().spec().disks());
             case VmState.Running s -> new VmInput.BackOffOver(s.vm().epoch());
             case VmState.Pairing s when !lives(s.right()) -> lost(s.right());
             case VmState.Pairing s ->

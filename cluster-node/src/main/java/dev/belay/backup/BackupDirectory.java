@@ -73,10 +73,19 @@ public record BackupDirectory(Path path) {
             return Optional.ofNullable(JSON.treeToValue(read(MANIFEST), BackupManifest.class))
                     .filter(manifest ->
                             manifest.files().keySet().stream()
-                                    .allMatch(FILE_NAME.asMatchPredicate()));
+                                    .allMatch(FILE_NAME.asMatchPredicate()))
+                    .filter(manifest ->
+                            manifest.parent().stream().allMatch(FILE_NAME.asMatchPredicate()));
         } catch (IOException | IllegalArgumentException _) {
             return Optional.empty();
         }
+    }
+
+    /** Returns the backup that this one is based on, which may be missing. */
+    public Optional<BackupDirectory> parent() {
+        return manifest()
+                .flatMap(BackupManifest::parent)
+                .map(name -> new BackupDirectory(path.resolveSibling(name)));
     }
 
     public Optional<BackupManifest.Origin> origin() {
@@ -184,8 +193,29 @@ public record BackupDirectory(Path path) {
         return spec;
     }
 
+    /**
+     * Renames a specification. Unless {@code keepsIdentity}, the VM gets new MACs and a new UUID.
+     */
+    public static void rename(ObjectNode spec, String name, boolean keepsIdentity) {
+        if (spec.path("cloudInit") instanceof ObjectNode cloudInit
+                && !cloudInit.hasNonNull("instance")) {
+            // Otherwise cloud-init would set up a guest again that is full of data.
+            cloudInit.put("instance", spec.path("name").asText());
+        }
+        spec.put("name", name);
+        if (!keepsIdentity) {
+            if (!spec.path("uuid").asText("none").equals("none")) {
+                spec.put("uuid", "auto");
+            }
+            spec.path("nics")
+                    .valueStream()
+                    .filter(JsonNode::isObject)
+                    .forEach(nic -> ((ObjectNode) nic).remove("mac"));
+        }
+    }
+
     /** Returns the virtual size from a qcow2 header; empty if there is none. */
-    Optional<Long> diskSize(String image) {
+    public Optional<Long> diskSize(String image) {
         if (!Files.isRegularFile(path.resolve(image))) {
             return Optional.empty();
         }

@@ -14,6 +14,9 @@ import java.util.TreeMap;
  * @param origin empty if it was made during an update from 0.2.0
  * @param files empty until the backup is complete
  * @param restoredBytes the space that the restored disks need
+ * @param parent the directory next to this one whose images these are based on
+ * @param unchanged whether its disks are the same as its parent's
+ * @param snapshot its name, if it is a snapshot
  */
 public record BackupManifest(
         int format,
@@ -22,7 +25,10 @@ public record BackupManifest(
         String created,
         Optional<Origin> origin,
         Map<String, Checksum> files,
-        long restoredBytes) {
+        long restoredBytes,
+        Optional<String> parent,
+        boolean unchanged,
+        Optional<String> snapshot) {
     public static final int FORMAT = 1;
 
     public BackupManifest {

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -72,6 +73,29 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
         return at(last + 1, predecessors);
     }
 
+    /**
+     * Returns the backup to base the next one on; empty if that has to begin a new chain.
+     *
+     * @param keep no chain gets longer than this, or its first backups could never be removed
+     */
+    Optional<BackupDirectory> base(Origin next, int keep) throws IOException {
+        int longest = keep > 0 ? Math.min(keep, BackupChain.MAX_LENGTH) : BackupChain.MAX_LENGTH;
+        return BackupDirectory.in(target).stream()
+                .filter(backup -> !backup.isUnfinished() && origin(backup).isPresent())
+                .flatMap(backup ->
+                        sequence(backup, next).map(number -> new Member(backup, number)).stream())
+                .max(Comparator.comparingLong(Member::sequence))
+                .map(Member::backup)
+                // An unchanged backup stays a leaf, so that retention can remove it as a duplicate.
+                .flatMap(newest ->
+                        newest.manifest().filter(BackupManifest::unchanged).isPresent()
+                                ? newest.parent()
+                                : Optional.of(newest))
+                .filter(base ->
+                        !history.options().full()
+                                && BackupChain.ancestors(base).size() + 2 <= longest);
+    }
+
     /** Returns an origin that only says whose backup it is, without reading the target. */
     Origin unnumbered() {
         return at(0, Set.of());
@@ -96,7 +120,8 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
     }
 
     /**
-     * Removes older complete backups until {@code keep} are left.
+     * Removes older complete backups until {@code keep} are left, except those that others depend
+     * on.
      *
      * @param completed the backup that was just completed; it always stays
      * @param needed directories with files that a VM still needs
@@ -109,7 +134,7 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
         var older = new ArrayList<Member>();
         var unproven = new ArrayList<String>();
         for (var backup : BackupDirectory.in(target)) {
-            if (backup.isUnfinished() || !backup.vm().equals(vm)) {
+            if (backup.isUnfinished() || !backup.vm().equals(vm) || BackupChain.isRemoved(backup)) {
                 continue;
             }
             var sequence = sequence(backup, newest).filter(number -> number < newest.sequence());
@@ -139,12 +164,19 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
                                 newest.series().equals(BackupOptions.DAILY.series())
                                         && content(old.backup()).equals(content))
                         .collect(Collectors.toSet());
-        for (var old : Retention.expired(older, keep, duplicates::contains, Member::sequence)) {
+        var children = BackupChain.children(target);
+        // Newest first, so that an interruption leaves no backup without its parent.
+        for (var old :
+                Retention.expired(older, keep, duplicates::contains, Member::sequence).stream()
+                        .sorted(Comparator.comparingLong(Member::sequence).reversed())
+                        .toList()) {
             var name = old.backup().name();
-            remove(old.backup(), inUse)
-                    .ifPresentOrElse(
-                            why -> warnings.add(name + " was not removed: " + why),
-                            () -> removed.add(name));
+            if (children.getOrDefault(name, Set.of()).isEmpty()) {
+                remove(old.backup(), inUse, children)
+                        .ifPresentOrElse(
+                                why -> warnings.addFirst(name + " was not removed: " + why),
+                                () -> removed.addFirst(name));
+            }
         }
         return new Pruned(removed, warnings);
     }
@@ -181,7 +213,8 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
     }
 
     /** Returns why the backup stays; empty if it is gone. */
-    private static Optional<String> remove(BackupDirectory backup, Set<Path> inUse) {
+    private static Optional<String> remove(
+            BackupDirectory backup, Set<Path> inUse, Map<String, Set<String>> children) {
         if (inUse.contains(real(backup.path()))) {
             return Optional.of("a VM still needs its files");
         }
@@ -189,7 +222,7 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
             if (hasOtherFiles(backup, backup.images()::contains)) {
                 return Optional.of("it contains files that Belay did not write");
             }
-            backup.delete();
+            BackupChain.delete(backup, children);
             return Optional.empty();
         } catch (IOException e) {
             return Optional.of("cannot delete " + e.getMessage());

@@ -42,6 +42,8 @@ public final class BackupWriter {
     private final Optional<BackupSeries> series;
     private final List<String> removed = new ArrayList<>();
     private Optional<BackupManifest.Origin> origin;
+    private Optional<BackupDirectory> parent = Optional.empty();
+    private boolean unchanged;
 
     /** Creates the unfinished directory. Reads no other backup, as the guest may be frozen. */
     public BackupWriter(String vm, BackupOrder order, Optional<BackupContext> history)
@@ -70,7 +72,10 @@ public final class BackupWriter {
                 created.toString(),
                 origin,
                 files,
-                restoredBytes);
+                restoredBytes,
+                parent.map(BackupDirectory::name),
+                unchanged,
+                series.flatMap(known -> known.history().options().snapshot()));
     }
 
     /** Takes the next place in the series. Call this before copying. */
@@ -79,6 +84,45 @@ public final class BackupWriter {
             origin = Optional.of(series.get().next());
             draft.write(BackupDirectory.MANIFEST, manifest(Map.of(), 0));
         }
+    }
+
+    /**
+     * Chooses the backup that this one is based on, and reads its whole chain. Call this after
+     * {@link #assignSequence}.
+     *
+     * @return why the backup has to be a full one unexpectedly
+     */
+    public Optional<String> chooseParent(IntConsumer progress) throws IOException {
+        parent =
+                series.isPresent()
+                        ? series.get().base(origin.orElseThrow(), order.keep())
+                        : Optional.empty();
+        if (parent.isEmpty()) {
+            return Optional.empty();
+        }
+        // Before it is read, so that another server's retention leaves it alone.
+        draft.write(BackupDirectory.MANIFEST, manifest(Map.of(), 0));
+        var base = parent.get();
+        var found = Verification.of(base, progress);
+        if (found.result() == Verification.Integrity.INTACT) {
+            return Optional.empty();
+        }
+        parent = Optional.empty();
+        return Optional.of(
+                "%s is damaged (%s), so this is a full backup"
+                        .formatted(base.name(), String.join("; ", found.problems())));
+    }
+
+    /** Returns the image that a disk is based on, relative to this backup. */
+    public Optional<Path> base(String disk) {
+        var image = disk + ".qcow2";
+        return parent.filter(base -> base.images().contains(image))
+                .map(base -> Path.of("..", base.name(), image));
+    }
+
+    /** Notes that no disk differs from its base. */
+    public void markUnchanged() {
+        unchanged = true;
     }
 
     /** Finds a free name: another cluster may back up a VM of the same name in the same second. */

@@ -1,8 +1,12 @@
 package dev.belay.backup;
 
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -22,16 +26,36 @@ public record Verification(Integrity result, List<String> problems) {
         DAMAGED
     }
 
-    /** Reads every file of the backup. */
+    /** Reads every file of the backup, and the images that it depends on. */
     public static Verification of(BackupDirectory backup, IntConsumer progress) {
+        return of(backup, progress, new HashMap<>());
+    }
+
+    /**
+     * @param known the results for files that were read before, so that a chain is read only once
+     */
+    public static Verification of(
+            BackupDirectory backup, IntConsumer progress, Map<Path, Optional<String>> known) {
         var problems = new ArrayList<>(missing(backup));
-        var files = backup.manifest().map(BackupManifest::files).orElse(Map.of());
+        var files = new LinkedHashMap<Path, Checksum>();
+        sums(backup).forEach((name, sum) -> files.put(backup.path().resolve(name), sum));
         if (problems.isEmpty()) {
+            for (var link : BackupChain.ancestors(backup)) {
+                sums(link).forEach((name, sum) -> files.put(link.path().resolve(name), sum));
+                files.remove(link.path().resolve(BackupDirectory.SPECIFICATION));
+            }
             var blocks =
                     Checksum.percentOf(
                             files.values().stream().mapToLong(Checksum::bytes).sum(), progress);
-            files.forEach((name, sum) ->
-                    mismatch(backup.path().resolve(name), sum, blocks).ifPresent(problems::add));
+            files.forEach((file, sum) ->
+                    known.computeIfAbsent(file, _ -> mismatch(file, sum, blocks))
+                            .map(why ->
+                                    file.startsWith(backup.path())
+                                            ? why
+                                            : inherited(
+                                                    new BackupDirectory(file.resolveSibling("")),
+                                                    why))
+                            .ifPresent(problems::add));
         }
         var undamaged = files.isEmpty() ? Integrity.UNVERIFIABLE : Integrity.INTACT;
         return new Verification(
@@ -39,7 +63,36 @@ public record Verification(Integrity result, List<String> problems) {
     }
 
     /** Finds what can be seen without reading the images: missing and truncated files. */
-    static List<String> missing(BackupDirectory backup) {
+    public static List<String> missing(BackupDirectory backup) {
+        var problems = new ArrayList<>(missingHere(backup));
+        var chain = BackupChain.ancestors(backup);
+        for (var link : chain) {
+            if (!Files.isDirectory(link.path(), LinkOption.NOFOLLOW_LINKS)) {
+                problems.add(
+                        "it depends on the backup %s, which is missing".formatted(link.name()));
+            } else if (!link.hasManifest()) {
+                problems.add(inherited(link, BackupDirectory.MANIFEST + " is missing"));
+            } else {
+                missingHere(link).forEach(why -> problems.add(inherited(link, why)));
+            }
+        }
+        if (chain.size() >= BackupChain.MAX_LENGTH) {
+            problems.add(
+                    "its chain is circular or has more than %d backups"
+                            .formatted(BackupChain.MAX_LENGTH));
+        }
+        return problems.stream().distinct().toList();
+    }
+
+    private static String inherited(BackupDirectory link, String why) {
+        return "it depends on the backup %s, where %s".formatted(link.name(), why);
+    }
+
+    private static Map<String, Checksum> sums(BackupDirectory backup) {
+        return backup.manifest().map(BackupManifest::files).orElse(Map.of());
+    }
+
+    private static List<String> missingHere(BackupDirectory backup) {
         if (backup.isUnfinished()) {
             return List.of("it was never completed");
         }
@@ -73,10 +126,21 @@ public record Verification(Integrity result, List<String> problems) {
 
     /** Checks one disk image; empty if it is intact or belongs to no backup with checksums. */
     public static Optional<String> ofImage(Path image) {
-        return new BackupDirectory(image.resolveSibling(""))
-                .manifest()
-                .map(manifest -> manifest.files().get(String.valueOf(image.getFileName())))
-                .flatMap(sum -> mismatch(image, sum, _ -> {}));
+        var backup = new BackupDirectory(image.resolveSibling(""));
+        var name = String.valueOf(image.getFileName());
+        return mismatch(backup, name)
+                .or(() ->
+                        BackupChain.ancestors(backup).stream()
+                                .flatMap(link ->
+                                        mismatch(link, name)
+                                                .map(why -> inherited(link, why))
+                                                .stream())
+                                .findFirst());
+    }
+
+    private static Optional<String> mismatch(BackupDirectory backup, String name) {
+        return Optional.ofNullable(sums(backup).get(name))
+                .flatMap(sum -> mismatch(backup.path().resolve(name), sum, _ -> {}));
     }
 
     private static Optional<String> mismatch(Path file, Checksum expected, LongConsumer progress) {

@@ -22,22 +22,17 @@ final class UsageErrorHandler implements IParameterExceptionHandler {
 
     private static final List<Meant> MEANT =
             List.of(
-                    new Meant(
-                            "vm",
-                            "snapshot snapshots",
-                            "Snapshots are not supported. Use: belay vm backup"),
-                    new Meant("vm", "ls ps all", "list"),
+                    new Meant("vm", "rollback", "revert <name> <snapshot>"),
+                    new Meant("vm", "ssh", "terminal <name>"),
+                    new Meant("vm", "ps all", "list"),
                     new Meant("vm", "info get status describe inspect dominfo", "show <name>"),
                     new Meant("vm", "new add define import apply deploy launch", "create <file>"),
                     new Meant("vm", "run boot up poweron power-on resume", "start <name>"),
                     new Meant("vm", "shutdown halt down poweroff power-off", "stop <name>"),
                     new Meant("vm", "destroy kill terminate", "stop <name> --kill"),
-                    new Meant("vm", "rm remove undefine purge", "delete <name>"),
+                    new Meant("vm", "remove undefine purge", "delete <name>"),
                     new Meant("vm", "log serial tail attach dmesg", "logs <name>"),
-                    new Meant(
-                            "vm",
-                            "edit set update modify reconfigure resize scale",
-                            "change <name>"),
+                    new Meant("vm", "set update modify reconfigure resize scale", "change <name>"),
                     new Meant(
                             "vm",
                             "rename",
@@ -48,7 +43,7 @@ final class UsageErrorHandler implements IParameterExceptionHandler {
                     new Meant("vm", "reset", "reboot <name> --kill"),
                     new Meant(
                             "vm",
-                            "migrate move relocate evacuate",
+                            "relocate evacuate",
                             "To live-migrate a VM: belay vm move <name> <server>. To evacuate a server: belay server maintenance <server>. To switch a lockstep VM to its secondary: belay vm switchover <name>"),
                     new Meant("server", "ls ps all status", "list"),
                     new Meant("server", "info get describe inspect", "show <name>"),

@@ -10,6 +10,7 @@ import dev.belay.config.NodeSettings;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Endpoint;
 import dev.belay.http.Limits;
+import dev.belay.http.Tasks;
 import dev.belay.persistence.raft.RaftJournal;
 import dev.belay.replica.ServerLook;
 import java.util.Optional;
@@ -34,8 +35,9 @@ public record NodeContext(
         BooleanSupplier isCaughtUp,
         Lifeline lifeline,
         Optional<ServerLook> hypervisor,
-        Notices notices) {
+        Notices notices,
+        Tasks tasks) {
     public ApiContext api(Endpoint endpoint) {
-        return new ApiContext(reader, entities, servers, Limits.DEFAULT, endpoint);
+        return new ApiContext(reader, entities, servers, Limits.DEFAULT, endpoint, tasks);
     }
 }

@@ -10,6 +10,7 @@ import org.apache.pekko.http.javadsl.model.HttpHeader;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.http.javadsl.model.MediaTypes;
 import org.apache.pekko.http.javadsl.model.headers.RawHeader;
+import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
 /** The kinds of answer. */
@@ -57,7 +58,10 @@ public final class Answers {
 
     /** Streams the progress of long work, one JSON object per line. */
     public static HttpResponse progress(GuestStreams lines) {
-        return HttpResponse.create()
-                .withEntity(HttpEntities.createChunked(LINES, lines.listening()));
+        return progress(lines.listening());
+    }
+
+    static HttpResponse progress(Source<ByteString, ?> lines) {
+        return HttpResponse.create().withEntity(HttpEntities.createChunked(LINES, lines));
     }
 }

@@ -14,7 +14,8 @@ public record ApiContext(
         EntityRequests entities,
         ServerQueries servers,
         Limits limits,
-        Endpoint endpoint) {
+        Endpoint endpoint,
+        Tasks tasks) {
     public Carrier carrier() {
         return new Carrier(limits.patience());
     }

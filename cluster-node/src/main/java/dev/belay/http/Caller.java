@@ -131,6 +131,9 @@ public record Caller(
      */
     public void mustBeAllowed(VmSpec spec, Optional<VmSpec> now, List<VmSpec> theirs) {
         mustBeFor(spec.name());
+        spec.after().stream()
+                .filter(vm -> now.filter(old -> old.after().contains(vm)).isEmpty())
+                .forEach(this::mustBeFor);
         var denial = SpecPermissions.denial(may, spec, now, theirs);
         if (denial.isPresent()) {
             var names =

@@ -45,18 +45,32 @@ final class ConsoleFiles extends AllDirectives {
                     FIRST,
                     "style.css",
                     "icon.svg",
+                    "accounts.js",
+                    "activity.js",
+                    "admin.js",
                     "app.js",
+                    "background.js",
+                    "backups.js",
                     "change.js",
                     "cluster.js",
+                    "devices.js",
                     "guest.js",
+                    "import.js",
+                    "load.js",
                     "map.js",
                     "new-vm.js",
                     "orders.js",
                     "overview.js",
+                    "paste.js",
                     "screen.js",
                     "server.js",
+                    "storage.js",
+                    "tasks.js",
                     "terminal.js",
                     "timeline.js",
+                    "types.js",
+                    "ui.js",
+                    "upload.js",
                     "vm.js",
                     "what-if.js",
                     "words.js");
@@ -100,7 +114,20 @@ final class ConsoleFiles extends AllDirectives {
 
     ConsoleFiles() {
         OWN.forEach(name -> files.put(name, StoredFile.read(name, FOLDER + name)));
-        files.put(LIBRARY, StoredFile.read(LIBRARY, library()));
+        files.put(
+                LIBRARY,
+                StoredFile.read(
+                        LIBRARY,
+                        "/META-INF/resources/_static/lit-html/%s/%s"
+                                .formatted(version("org.mvnpm/lit-html"), LIBRARY)));
+        for (var name : List.of("uPlot.esm.js", "uPlot.min.css")) {
+            files.put(
+                    name,
+                    StoredFile.read(
+                            name,
+                            "/META-INF/resources/webjars/uplot/%s/dist/%s"
+                                    .formatted(version("org.webjars.npm/uplot"), name)));
+        }
         viewer();
         terminal();
     }
@@ -145,14 +172,13 @@ final class ConsoleFiles extends AllDirectives {
         }
     }
 
-    /** The library's path has its version, which only the parent POM names. */
-    private static String library() {
-        var about = "/META-INF/maven/org.mvnpm/lit-html/pom.properties";
+    /** A library's path has its version, which only the parent POM names. */
+    private static String version(String artifact) {
+        var about = "/META-INF/maven/" + artifact + "/pom.properties";
         try (var in = ConsoleFiles.class.getResourceAsStream(about)) {
             var properties = new Properties();
             properties.load(Objects.requireNonNull(in, about));
-            return "/META-INF/resources/_static/lit-html/%s/%s"
-                    .formatted(properties.getProperty("version"), LIBRARY);
+            return Objects.requireNonNull(properties.getProperty("version"), about);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -15,6 +15,7 @@ import org.apache.pekko.http.javadsl.model.HttpMethod;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.http.javadsl.model.headers.Allow;
+import org.apache.pekko.http.javadsl.model.headers.Connection;
 import org.apache.pekko.http.javadsl.server.AllDirectives;
 import org.apache.pekko.http.javadsl.server.ExceptionHandler;
 import org.apache.pekko.http.javadsl.server.MethodRejection;
@@ -35,6 +36,9 @@ public final class HttpApi extends AllDirectives {
                 Optional<RouteTable.Operation> operation,
                 Function<HttpRequest, Route> handler);
     }
+
+    /** The only operation whose body is not read first. */
+    public static final String UPLOAD = "uploadImage";
 
     private HttpApi() {}
 
@@ -65,10 +69,19 @@ public final class HttpApi extends AllDirectives {
     /** Every request's body is read first, so that none is left on the connection. */
     private Route withBody(Supplier<Route> inner) {
         return extractMaterializer(materializer ->
-                extractRequest(request ->
-                        onSuccess(
-                                caught(() -> Bodies.read(request, materializer)),
-                                body -> mapRequest(_ -> request.withEntity(body), inner))));
+                extractRequest(received -> {
+                    var request = received.addAttribute(Tasks.MATERIALIZER, materializer);
+                    // An upload is streamed, and a refused one must not be read to its end.
+                    return RouteTable.find(request)
+                                    .filter(operation -> operation.id().equals(UPLOAD))
+                                    .isPresent()
+                            ? respondWithHeader(
+                                    Connection.create("close"),
+                                    () -> mapRequest(_ -> request, inner))
+                            : onSuccess(
+                                    caught(() -> Bodies.read(request, materializer)),
+                                    body -> mapRequest(_ -> request.withEntity(body), inner));
+                }));
     }
 
     /**

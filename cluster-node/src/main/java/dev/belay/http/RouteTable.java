@@ -35,7 +35,7 @@ public final class RouteTable extends AllDirectives {
     private static final String FOR_ANYBODY = "anybody";
 
     /** A change here is the caller's own, or is checked against their VMs. */
-    private static final Set<String> OF_PEOPLE = Set.of("vms", "session");
+    private static final Set<String> OF_PEOPLE = Set.of("vms", "session", "tasks");
 
     private static final List<Operation> OPERATIONS = read();
 

@@ -27,6 +27,7 @@ import dev.belay.fencing.FenceAgentMetadata;
 import dev.belay.fencing.FenceAgentMonitor;
 import dev.belay.fencing.FenceAgentProgram;
 import dev.belay.fencing.FenceAgentReport;
+import dev.belay.http.Tasks;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.VmName;
@@ -433,7 +434,8 @@ public final class RunningNode {
                         arrival::knowsAll,
                         lifeline,
                         server.map(parts -> parts.hypervisor().look()),
-                        notices);
+                        notices,
+                        new Tasks());
         Consumer<Boolean> hasAccounts =
                 used -> {
                     boolean open = settings.endpoint().isOpenToAll() && !used;

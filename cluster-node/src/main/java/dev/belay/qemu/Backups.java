@@ -12,6 +12,7 @@ import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -36,12 +37,30 @@ record Backups(SharedParts shared, Pairs pairs) {
                 .name("back up " + job.disks().vm())
                 .start(() -> {
                     try {
-                        begun.complete(beginHere(job));
+                        begun.complete(beginHere(located(job)));
                     } catch (RuntimeException e) {
                         begun.completeExceptionally(e);
                     }
                 });
         return begun;
+    }
+
+    private BackupJob located(BackupJob job) {
+        var order = job.order();
+        if (!order.folder().startsWith(BackupOrder.LOCAL_SNAPSHOTS + "/")) {
+            return job;
+        }
+        var folder = shared.settings().disksDir().toAbsolutePath().resolve(order.folder());
+        try {
+            Files.createDirectories(folder.resolveSibling(""));
+        } catch (IOException e) {
+            throw new HypervisorException("Cannot create " + e.getMessage(), true);
+        }
+        return new BackupJob(
+                new BackupOrder(
+                        folder.toString(), order.specification(), order.keep(), order.needed()),
+                job.disks(),
+                job.history());
     }
 
     private GuestLine beginHere(BackupJob job) {

@@ -2,19 +2,24 @@ package dev.belay.qemu;
 
 import dev.belay.decision.Past;
 import dev.belay.model.CdromSpec;
+import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.qemu.pair.DiskResize;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.ReplicaStatus;
 import dev.belay.replica.Replicas;
 import dev.belay.replica.StopMode;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -147,6 +152,41 @@ final class QemuReplicas implements Replicas {
                 .filter(Replica::leadsGuest)
                 .filter(_ -> !pairs.isHalf(right))
                 .ifPresent(replica -> replica.media().want(shared.images().paths().in(drives)));
+    }
+
+    @Override
+    public CompletionStage<Void> grow(RunRight right, List<DiskSpec> disks) {
+        // A backup's snapshot sits on the nodes that are replaced.
+        if (!shared.saved().add(right.vm())) {
+            return CompletableFuture.failedFuture(
+                    new HypervisorException("A backup or resize is in progress.", false));
+        }
+        return shared.work()
+                .stepInTurn(
+                        "resize the disks of " + right,
+                        right.vm(),
+                        () -> {
+                            var replica =
+                                    shared.replicas()
+                                            .find(right)
+                                            .filter(Replica::leadsGuest)
+                                            .filter(_ -> !pairs.isHalf(right))
+                                            .orElseThrow(() ->
+                                                    new HypervisorException(
+                                                            "The VM does not run here alone.",
+                                                            false));
+                            try {
+                                new DiskResize(shared.settings(), replica).to(disks);
+                                replica.resized(Optional.empty());
+                            } catch (IOException | RuntimeException e) {
+                                replica.resized(
+                                        Optional.of(
+                                                "A disk could not be resized, and has no mirror until it is. Belay retries, and a restart also resizes it. Cause: "
+                                                        + e.getMessage()));
+                                throw e;
+                            }
+                        })
+                .whenComplete((_, _) -> shared.saved().remove(right.vm()));
     }
 
     @Override

@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.backup.LocalBackups;
 import dev.belay.cluster.QemuBuilds;
 import dev.belay.decision.Qemu;
 import dev.belay.decision.backup.BackupJob;
@@ -8,8 +9,10 @@ import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.LegInventory;
+import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.replica.ConsoleLogs;
 import dev.belay.qemu.replica.Replica;
+import dev.belay.replica.BackupStore;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.Fitness;
@@ -17,9 +20,11 @@ import dev.belay.replica.GuestDoor;
 import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore;
+import dev.belay.replica.LoadHistory;
 import dev.belay.replica.LockstepFigures;
 import dev.belay.replica.ServerLook;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -45,6 +50,8 @@ final class QemuServerLook implements ServerLook {
 
     private final Backups backups;
     private final Verifications verifications;
+    private final BackupStore stored = new LocalBackups();
+    private final LoadHistory load = new LoadHistory();
     private final AtomicBoolean looked = new AtomicBoolean();
 
     QemuServerLook(SharedParts shared, InstalledQemu installed, Pairs pairs, PairRaises raises) {
@@ -234,5 +241,34 @@ final class QemuServerLook implements ServerLook {
                         "verify " + replica,
                         replica.vm(),
                         () -> verifications.begin(replica, repair));
+    }
+
+    @Override
+    public BackupStore backups() {
+        return stored;
+    }
+
+    @Override
+    public void sampleLoad() {
+        try {
+            load.add(new LoadSampler(shared.settings(), shared.replicas()).read());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    @Override
+    public LoadHistory load() {
+        return load;
+    }
+
+    @Override
+    public CompletionStage<List<String>> bridges() {
+        return VmWork.inBackground("list the bridges", Taps::bridgesForVms);
+    }
+
+    @Override
+    public boolean isSaving(VmName vm) {
+        return shared.saved().contains(vm);
     }
 }

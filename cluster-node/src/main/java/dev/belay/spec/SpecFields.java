@@ -72,6 +72,14 @@ public final class SpecFields {
                 nic.remove("ipv6");
             }
         }
+        for (var name : List.of("description", "tags", "after")) {
+            if (!fields.path(name).isTextual() && fields.path(name).isEmpty()) {
+                fields.remove(name);
+            }
+        }
+        if (spec.placement().apart().isEmpty()) {
+            fields.withObjectProperty("placement").remove("apart");
+        }
         if (spec.vapic().isEmpty()) {
             fields.remove("vapic");
         }

@@ -119,12 +119,18 @@ public final class SpecReader {
         }
         var firstStart = CloudInitReader.read(vm);
         var hardware = HardwareReader.read(vm, system);
+        var description = LabelReader.description(vm);
+        var tags = LabelReader.tags(vm);
+        var after = LabelReader.after(vm);
         vm.refuseOthers(wasShown ? SHOWN : Set.of());
         return VmSpec.of(name, memory)
                 .withCpus(cpus)
                 .withBoot(boot)
                 .withDisks(InternalDisks.among(disks, firmware, hardware, vm))
                 .withHardware(hardware)
+                .withDescription(description)
+                .withTags(tags)
+                .withAfter(after)
                 .withNics(nics)
                 .withLevel(level)
                 .withPlacement(placement)
@@ -196,7 +202,8 @@ public final class SpecReader {
                 new Placement(
                         servers(fields, "only"),
                         servers(fields, "prefer"),
-                        servers(fields, "avoid"));
+                        servers(fields, "avoid"),
+                        LabelReader.apart(fields));
         fields.refuseOthers();
         return placement;
     }

@@ -1,17 +1,23 @@
 // State goes in, a view comes out: one function draws the whole page, and lit-html changes only what differs.
+import * as activity from './activity.js';
+import * as admin from './admin.js';
+import { forget } from './background.js';
 import { close, cluster, follow, look, open } from './cluster.js';
+import * as importing from './import.js';
 import { html, nothing, render } from './lit-html.js';
 import * as newVm from './new-vm.js';
-import { dialog, mayOrder } from './orders.js';
+import { dialog } from './orders.js';
 import * as overview from './overview.js';
 import * as screen from './screen.js';
 import * as server from './server.js';
+import * as storage from './storage.js';
 import * as terminal from './terminal.js';
+import { mayOrder, nodeLinks } from './ui.js';
 import * as vm from './vm.js';
 import * as whatIf from './what-if.js';
 import { time } from './words.js';
 
-const pages = { '': overview, new: newVm, vm, screen, server, terminal, 'what-if': whatIf };
+const pages = { '': overview, activity, admin, import: importing, new: newVm, storage, vm, screen, server, terminal, 'what-if': whatIf };
 
 /** What the address asks for: a page, and the name of a VM or node. */
 function asked() {
@@ -47,6 +53,7 @@ function draw() {
         <nav aria-label="Pages">
           <a href="#/" aria-current=${page === '' ? 'page' : nothing}>Overview</a>
           <a href="#/what-if/${answers?.overview.nodes[0]?.name ?? ''}" aria-current=${page === 'what-if' ? 'page' : nothing}>What if</a>
+          ${[['storage', 'Storage'], ['activity', 'Activity'], ['admin', 'Administration']].map(([to, label]) => html`<a href="#/${to}" aria-current=${page === to ? 'page' : nothing}>${label}</a>`)}
           ${mayOrder(answers?.me) ? html`<a href="#/new" aria-current=${page === 'new' ? 'page' : nothing}>Create VM</a>` : nothing}
         </nav>
         ${answers?.me?.end ? html`<button @click=${logout}>Log out ${answers.me.name}</button>` : nothing}
@@ -73,13 +80,8 @@ function old(known) {
   return html`<div class="old" role="alert">
     ${cluster.isHeard ? nothing : html`<b>This node is not responding.</b>`}
     ${known ? html`The data below is from ${time(new Date(cluster.at).toISOString())} or earlier.` : nothing}
-    ${known ? html`Try another node: ${known.nodes.filter((node) => node.name !== known.node).map((node, i) => html`${i ? ', ' : ''}${link(node)}`)}.` : nothing}
+    ${known ? html`Try another node: ${nodeLinks(known.nodes.filter((node) => node.name !== known.node))}.` : nothing}
   </div>`;
-}
-
-function link({ name, api }) {
-  const isPage = /^https?:\/\//.test(api) && new URL(api).host !== location.host;
-  return isPage ? html`<a href=${`${api.replace(/\/$/, '')}/${location.hash}`}>${name}</a>` : name;
 }
 
 function refused({ status, detail, hint, accounts, refusal }) {
@@ -96,6 +98,7 @@ function refused({ status, detail, hint, accounts, refusal }) {
         <label>Password <input name="password" type="password" minlength=${isFirstTime ? 8 : 1} autocomplete=${isFirstTime ? 'new-password' : 'current-password'} required></label>
         <button>Log in</button>
       </form>
+      <p><label><input type="checkbox" @change=${reveal}> Show password</label></p>
       ${wrong}
       <p><button @click=${otherForm}>${isFirstTime ? 'Back to login' : 'Use an invitation code'}</button></p>`
     : html`${overview.headline('quiet', '?', 'API token required', detail)}
@@ -110,6 +113,10 @@ function refused({ status, detail, hint, accounts, refusal }) {
 /** Whether the form is for somebody who has no password yet. */
 let isFirstTime = false;
 
+function reveal({ target }) {
+  document.querySelector('[name=password]').type = target.checked ? 'text' : 'password';
+}
+
 function otherForm() {
   isFirstTime = !isFirstTime;
   delete cluster.problem.refusal; // It was about the other form.
@@ -118,6 +125,7 @@ function otherForm() {
 
 function login(event) {
   event.preventDefault();
+  forget(); // It was fetched with another user's permissions.
   const typed = Object.fromEntries(new FormData(event.target));
   open(Object.fromEntries(Object.entries(typed).map(([name, text]) => [name, name === 'password' ? text : text.trim()])));
 }
@@ -129,6 +137,8 @@ function logout() {
 
 addEventListener('redraw', draw);
 addEventListener('hashchange', () => {
+  document.querySelector('dialog')?.close();
+  forget();
   draw();
   look();
 });

@@ -85,7 +85,7 @@ export async function get(path, signal = new AbortController().signal) {
   return response.headers.get('Content-Type')?.includes('json') ? response.json() : response.text();
 }
 
-async function problemOf(response) {
+export async function problemOf(response) {
   const text = await response.text();
   try {
     return { ...JSON.parse(text), status: response.status };
@@ -98,28 +98,22 @@ const UNANSWERED = {
   detail: 'The node did not respond.', hint: 'The request may still have succeeded. Check before you retry.',
 };
 
-/** Gives an order; tells why it was refused, or null. A body, if there is one, is sent as JSON. */
+/**
+ * Sends a request that changes something. Long work continues as a task.
+ *
+ * @param {string} method
+ * @param {string} path
+ * @param {object | string} [body] an object is sent as JSON, and a text as YAML
+ * @returns {Promise<import('./orders.js').Outcome>}
+ */
 export async function send(method, path, body) {
-  const content = body && { headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) };
+  const isText = typeof body === 'string';
+  const headers = { Prefer: 'respond-async', ...(body !== undefined && { 'Content-Type': isText ? 'application/yaml' : 'application/json' }) };
   try {
-    const response = await fetch(`api/v1/${path}`, { method, ...content, signal: AbortSignal.timeout(40_000) });
-    if (!response.ok) return await problemOf(response);
-  } catch {
-    return UNANSWERED;
-  }
-  look();
-  return null;
-}
-
-/** Has VMs made as a text in YAML describes them; tells of the `vms`, or the `problem`. */
-export async function create(text) {
-  try {
-    const response = await fetch('api/v1/vms', {
-      method: 'POST', headers: { 'Content-Type': 'application/yaml' }, body: text, signal: AbortSignal.timeout(40_000),
-    });
+    const response = await fetch(`api/v1/${path}`, { method, headers, body: isText ? body : JSON.stringify(body), signal: AbortSignal.timeout(40_000) });
     if (!response.ok) return { problem: await problemOf(response) };
     look();
-    return { vms: [await response.json()].flat() };
+    return { answer: await response.json() };
   } catch {
     return { problem: UNANSWERED };
   }

@@ -5,8 +5,8 @@ import { html } from './lit-html.js';
 const AGAIN_MS = 1000;
 
 /** The guest gets every key, Tab among them, so the keyboard needs a way of its own in and out. */
-export const keyboard = () => html`<p class="actions">
-  <button id="type" @click=${() => document.querySelector('.guest').enter()}>Capture keyboard</button>
+export const keyboard = (buttons = '') => html`<p class="actions">
+  <button id="type" @click=${() => document.querySelector('.guest').enter()}>Capture keyboard</button> ${buttons}
   <span class="soft">Press Ctrl-] to release the keyboard.</span></p>`;
 
 /** Tells which run of a VM is meant; empty: it runs nowhere. */

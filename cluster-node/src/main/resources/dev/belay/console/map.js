@@ -1,5 +1,6 @@
 // Servers are columns, and each VM has a row of its own: so no two ropes ever cross, however many there are.
 import { html, nothing } from './lit-html.js';
+import { redraw } from './ui.js';
 import { conditions, gib, isLost, plural } from './words.js';
 
 /** More columns than these leave no room for words. */
@@ -15,12 +16,12 @@ let mostRows = ROWS_AT_ONCE;
 function seek(event) {
   sought = event.target.value.trim().toLowerCase();
   mostRows = ROWS_AT_ONCE;
-  dispatchEvent(new Event('redraw'));
+  redraw();
 }
 
 function showMore() {
   mostRows += ROWS_AT_ONCE;
-  dispatchEvent(new Event('redraw'));
+  redraw();
 }
 
 /** What needs somebody stands on top, and what is off or not touched below all others. */
@@ -39,13 +40,13 @@ export function map(nodes, vms, say = said) {
   const servers = nodes.filter((node) => node.role === 'server');
   const isLong = vms.length > MOST_WITHOUT_SEARCH;
   const shown = vms
-    .filter((vm) => !isLong || [vm.name, vm.primary, vm.secondary].some((name) => name?.includes(sought)))
+    .filter((vm) => !isLong || [vm.name, vm.primary, vm.secondary, ...vm.tags].some((name) => name?.toLowerCase().includes(sought)))
     .map((vm) => ({ vm, rank: rank(vm, say(vm)) }))
     .sort((a, b) => a.rank - b.rank || a.vm.name.localeCompare(b.vm.name));
   return html`<section class="map ${servers.length > MOST_COLUMNS ? 'many' : ''}" .style=${`--columns:${servers.length}`}
       aria-label="VM placement">
     <div class="heads">
-      <span>${isLong ? html`<input type="search" value=${sought} placeholder="Search" aria-label="Search VMs and servers" @input=${seek}>` : nothing}</span>
+      <span>${isLong ? html`<input type="search" value=${sought} placeholder="Search" aria-label="Search VMs, tags and servers" @input=${seek}>` : nothing}</span>
       <div class="cells">${servers.map(head)}</div>
       <span></span>
     </div>
@@ -68,13 +69,13 @@ const head = (server) => html`
     <span class="state">${isLost(server) ? '✕ ' : ''}${server.state === 'up' ? plural(server.vms, 'VM') : server.state}</span>
     ${server.memoryMiB === null ? nothing : html`
       <meter min="0" max=${server.memoryMiB} .value=${server.memoryMiB - server.freeMiB} aria-label="Memory reserved for VMs"></meter>
-      <small>${gib(server.freeMiB)} free</small>`}
+      <small>${gib(server.freeMiB)} RAM unreserved</small>`}
     ${server.ifItDies ? html`<small>if it fails: ${server.ifItDies}</small>` : nothing}
   </a>`;
 
 function row(vm, servers, { sign, word, tone }) {
   return html`<li><a class="row ${tone}" href="#/vm/${vm.name}">
-    <span class="name"><b>${vm.name}</b> <small>${vm.level.toLowerCase()}</small></span>
+    <span class="name"><b>${vm.name}</b> <small>${vm.level.toLowerCase()}</small>${vm.tags.map((tag) => html` <small class="tag">${tag}</small>`)}</span>
     <span class="where">${where(vm, servers)}</span>
     <span class="cells" aria-hidden="true">
       ${rope(vm, servers)}

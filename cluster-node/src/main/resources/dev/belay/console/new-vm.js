@@ -1,11 +1,17 @@
 // A new VM. The form writes a specification, and that text is what is sent: whoever needs more than the form has goes on
 // in the text, or keeps it as a file.
-import { create } from './cluster.js';
+import { send } from './cluster.js';
+import { bridgeNames, imageNames } from './devices.js';
 import { html, nothing } from './lit-html.js';
+import { plain } from './orders.js';
 import { headline } from './overview.js';
+import { operatesAllVms, redraw } from './ui.js';
 import { levels } from './words.js';
 
-const USUAL = { name: '', memory: '2G', cpus: '1', level: 'restart', image: '', size: '', medium: '', bridge: 'br0' };
+const USUAL = { name: '', memory: '2G', cpus: '1', level: 'restart', image: '', size: '', medium: '', system: 'linux', firmware: 'bios', bridge: null, vlan: '' };
+const EMPTY_DISK = '20G';
+/** The last choice of a list, which turns it into a text field. No image or bridge has this name. */
+const OTHER = '/';
 
 /** Where the form has what the API calls so. */
 const PLACES = {
@@ -18,6 +24,8 @@ const PLACES = {
   'disks[0].sizeMiB': 'size',
   'cdroms[0].image': 'medium',
   'nics[0].bridge': 'bridge',
+  'nics[0].vlan': 'vlan',
+  firmware: 'firmware',
 };
 
 let form = { ...USUAL };
@@ -27,10 +35,13 @@ let problem = null;
 /** VMs that were made, but with a warning. */
 let made = [];
 let isSent = false;
+/** The lists that became text fields. */
+const typed = new Set();
+
+/** The form, with the first bridge until the user chooses one. */
+const filled = () => ({ ...form, bridge: form.bridge ?? bridgeNames().find((name) => /^(vm)?br\d/.test(name)) ?? bridgeNames()[0] ?? 'br0' });
 
 export const needs = () => ({});
-
-const redraw = () => dispatchEvent(new Event('redraw'));
 
 /** A text with anything else in it is put in quotes, so that it stays one. */
 const value = (text) => (/^[\w/][\w./-]*$/.test(text) && text !== 'null' ? text : JSON.stringify(text));
@@ -41,12 +52,14 @@ const fields = (object) => Object.entries(object)
 
 const entry = (object) => `  - {${fields(object).join(', ')}}`;
 
-function specification({ name, memory, cpus, level, image, size, medium, bridge }) {
+function specification({ name, memory, cpus, level, image, size, medium, system, firmware, bridge, vlan }) {
+  // The Windows installer has no VirtIO drivers.
+  const [bus, model] = system === 'windows' ? ['sata', 'e1000e'] : ['', ''];
   return [
-    ...fields({ name, memoryMiB: memory, cpus, level }),
-    'disks:', entry({ name: 'root', kind: 'mirrored', image, sizeMiB: size }),
+    ...fields({ name, memoryMiB: memory, cpus, level, system, firmware }),
+    'disks:', entry({ name: 'root', kind: 'mirrored', image, sizeMiB: size || (image ? '' : EMPTY_DISK), bus }),
     ...(medium.trim() ? ['cdroms:', entry({ name: 'install', image: medium })] : []),
-    ...(bridge.trim() ? ['nics:', entry({ bridge })] : []),
+    ...(bridge.trim() ? ['nics:', entry({ bridge, vlan, model })] : []),
     '',
   ].join('\n');
 }
@@ -70,7 +83,10 @@ function told() {
 }
 
 function type({ target }) {
-  form = { ...form, [target.name]: target.value };
+  const isOther = target.localName === 'select' && target.value === OTHER;
+  if (isOther) typed.add(target.name);
+  form = { ...form, [target.name]: isOther ? '' : target.value };
+  if (target.name === 'system' && target.value === 'windows') form.firmware = form.level === 'system' ? 'uefi' : 'uefi-secure';
   redraw();
 }
 
@@ -92,9 +108,9 @@ async function submit(event) {
   made = [];
   problem = null;
   redraw();
-  const answer = await create(own ?? specification(form));
+  const outcome = await send('POST', 'vms', own ?? specification(filled()));
   isSent = false;
-  problem = answer.problem ?? null;
+  problem = outcome.problem ?? null;
   if (problem) {
     redraw();
     document.querySelector('[aria-invalid], textarea')?.focus();
@@ -102,12 +118,14 @@ async function submit(event) {
   }
   form = { ...USUAL };
   own = null;
-  made = answer.vms.filter((vm) => vm.warnings.length);
+  typed.clear();
+  const vms = [outcome.answer].flat();
+  made = vms.filter((vm) => vm.warnings.length);
   if (made.length) redraw();
-  else location.hash = answer.vms.length === 1 ? `#/vm/${answer.vms[0].name}` : '#/';
+  else location.hash = vms.length === 1 ? `#/vm/${vms[0].name}` : '#/';
 }
 
-export function view() {
+export function view({ me }) {
   const { beside, others } = told();
   const row = (name, label, control) => html`<div class="field">
     <label for=${`new-${name}`}>${label}</label>
@@ -117,8 +135,14 @@ export function view() {
   const input = (name, label, example) => row(name, label, ({ id, why }) => html`<input id=${id} name=${name}
     .value=${form[name]} placeholder=${example} ?disabled=${own !== null} autocomplete="off" autocapitalize="off" spellcheck="false"
     aria-invalid=${why === nothing ? nothing : 'true'} aria-describedby=${why} @input=${type}>`);
+  const select = (name, label, choices) => row(name, label, ({ id, why }) => html`<select id=${id} name=${name} ?disabled=${own !== null}
+    aria-invalid=${why === nothing ? nothing : 'true'} aria-describedby=${why} @change=${type}>
+    ${choices.map(([choice, text]) => html`<option value=${choice} .selected=${filled()[name] === choice}>${text}</option>`)}</select>`);
+  const list = (name, label, names, other) => (typed.has(name) ? input(name, label, 'none')
+    : select(name, label, [['', 'None'], ...plain([...new Set([...names, filled()[name]])].filter(Boolean)), [OTHER, other]]));
   return html`
     ${headline('quiet', '+', 'Create a VM', 'The VM starts immediately, and its disk is replicated to a second server.')}
+    ${operatesAllVms(me) ? html`<p class="actions"><a class="button" href="#/storage">Upload an ISO or image</a> <a class="button" href="#/import">Import a VM</a></p>` : nothing}
     ${made.map((vm) => html`<div class="concern warn" role="status"><b><a href="#/vm/${vm.name}">${vm.name}</a> was created with warnings:</b>
       ${vm.warnings.map((warning) => html`<p>${warning}</p>`)}</div>`)}
     <form class="new" @submit=${submit}>
@@ -126,18 +150,18 @@ export function view() {
         ${input('name', 'Name', 'web')}
         ${input('memory', 'Memory', '2G')}
         ${input('cpus', 'CPUs', '1')}
-        ${row('level', 'Protection level', ({ id, why }) => html`<select id=${id} name="level" ?disabled=${own !== null}
-          aria-invalid=${why === nothing ? nothing : 'true'} aria-describedby=${why} @change=${type}>
-          ${Object.entries(levels).map(([level, what]) => html`<option value=${level.toLowerCase()}
-            ?selected=${form.level === level.toLowerCase()}>${level.toLowerCase()}: ${what}</option>`)}</select>`)}
-        ${input('image', 'Disk image (cluster image or file path)', 'none (empty disk)')}
-        ${input('size', 'Disk size', form.image ? 'same as the image' : '20G')}
-        ${input('medium', 'Installation ISO (cluster image or file path)', 'none')}
-        ${input('bridge', 'Network bridge', 'none')}
+        ${select('level', 'Protection level', Object.entries(levels).map(([level, what]) => [level.toLowerCase(), `${level.toLowerCase()}: ${what}`]))}
+        ${select('system', 'Operating system', [['linux', 'Linux or other'], ['windows', 'Windows']])}
+        ${select('firmware', 'Firmware', [['bios', 'BIOS'], ['uefi', 'UEFI'], ['uefi-secure', 'UEFI with Secure Boot']])}
+        ${list('medium', 'Installation ISO', imageNames(true), 'ISO file on the servers…')}
+        ${list('image', 'Disk image', imageNames(false), 'Image file on the servers…')}
+        ${input('size', 'Disk size', form.image ? 'same as the image' : EMPTY_DISK)}
+        ${list('bridge', 'Network bridge', bridgeNames(), 'Another bridge…')}
+        ${input('vlan', 'VLAN', 'none')}
       </div>
       <div>
         <label for="new-text">YAML</label>
-        <textarea id="new-text" rows="14" spellcheck="false" .value=${own ?? specification(form)} @input=${write}></textarea>
+        <textarea id="new-text" rows="14" spellcheck="false" .value=${own ?? specification(filled())} @input=${write}></textarea>
         ${own === null
           ? html`<p class="soft">Edit the YAML for more options, or save it as a file for <code>belay vm create -f</code>.</p>`
           : html`<p>The form is disabled because you edited the YAML. <button type="button" @click=${backToForm}>Discard YAML edits</button></p>`}

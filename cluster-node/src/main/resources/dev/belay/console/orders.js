@@ -1,66 +1,105 @@
-// What somebody tells the cluster to do. It is asked back first, and the page then shows what became of it as it shows
-// everything else: by what the node says.
+// The dialog that confirms an action and collects its inputs. The page then shows the outcome as the node reports it.
+import { refresh } from './background.js';
 import { send } from './cluster.js';
 import { html, nothing } from './lit-html.js';
-
-/** The order that somebody is about to give; null: none. */
-let order = null;
-let refusal = null;
-let isSent = false;
-
-const redraw = () => dispatchEvent(new Event('redraw'));
-
-/** Buttons that the node would refuse to this person are not shown. */
-export const mayOrder = (me) => me?.role !== 'VIEWER';
+import { redraw, refusal } from './ui.js';
+/** @import { Problem } from './types.js' */
 
 /**
- * A button that asks first.
+ * @typedef {Record<string, string>} Values
+ * @typedef {{answer?: any, problem?: Problem}} Outcome
  *
- * @param wish has the `title` and `text` of the question, the `path` below api/v1 with its `method`, and perhaps a
- *     `choice` of a query parameter: its `label`, its `name`, its `values`, each a pair of value and word, and its value `now`.
- *     Or it has `inputs`, each with `label`, `name`, its text `now` and perhaps `isFixed`; `body` then makes what is sent of
- *     a map of those that were changed. Its `label`, if any, is the text of the confirm button
+ * @typedef {object} Input
+ * @property {string} label
+ * @property {string} name
+ * @property {string} [now] the initial value
+ * @property {() => string[][]} [choices] makes it a list; each choice is a value and its label
+ * @property {'password' | 'time' | 'lines'} [type]
+ * @property {string} [placeholder]
+ * @property {boolean} [isRequired]
+ * @property {boolean} [isFixed]
+ *
+ * @typedef {object} Order
+ * @property {string} title
+ * @property {string} text
+ * @property {string} [label] of the confirm button
+ * @property {Input[]} [inputs] without `body`, they are sent as query parameters
+ * @property {string} [method]
+ * @property {string} [path] below api/v1
+ * @property {(values: Values) => object} [body]
+ * @property {(values: Values) => Promise<Outcome>} [run] replaces the request to `path`
+ * @property {(answer: any) => unknown} [result] shows the answer instead of closing the dialog
  */
-export const button = (label, wish) => html`<button @click=${() => ask({ label, ...wish })}>${label}…</button>`;
 
-function ask(wish) {
-  // What somebody chose or typed for the last order must not stand in this one.
-  order = null;
+/** @type {?{order: Order, isSent?: boolean, problem?: Problem, result?: unknown}} */
+let shown = null;
+
+/** @type {(label: string, order: Order) => unknown} */
+export const button = (label, order) => html`<button @click=${() => ask({ label, ...order })}>${label}…</button>`;
+
+/** Makes choices whose labels are their values. */
+export const plain = (/** @type {string[]} */ values) => values.map((value) => [value, value]);
+
+/** Leaves out empty inputs, so that the API applies its defaults. */
+export const given = (/** @type {Values} */ values) => Object.fromEntries(Object.entries(values).filter(([, text]) => text));
+
+export function ask(/** @type {Order} */ order) {
+  clear();
+  shown = { order };
   redraw();
-  order = wish;
-  refusal = null;
-  redraw();
-  document.querySelector('dialog').showModal();
+  document.querySelector('dialog')?.showModal();
 }
 
-const leave = () => document.querySelector('dialog').close();
+/** Passwords and tokens must not stay in the page. */
+function clear() {
+  if (document.querySelector('dialog')?.open) return;
+  shown = null;
+  redraw();
+}
 
-async function give(event) {
+const leave = () => document.querySelector('dialog')?.close();
+
+/** @type {(order: Order, values: Values) => Promise<Outcome>} */
+const request = ({ method = 'POST', path = '', inputs, body }, values) => (inputs && !body
+  ? send(method, `${path}${path.includes('?') ? '&' : '?'}${new URLSearchParams(given(values))}`)
+  : send(method, path, body?.(values)));
+
+async function give(/** @type {SubmitEvent} */ event) {
   event.preventDefault();
-  const form = new FormData(event.target);
-  isSent = true;
+  const own = shown;
+  if (!own) return;
+  const { order } = own;
+  const form = new FormData(/** @type {HTMLFormElement} */ (event.target));
+  const values = Object.fromEntries((order.inputs ?? []).map(({ name, now = '', type }) => {
+    const text = String(form.get(name) ?? now);
+    return [name, type ? text : text.trim()];
+  }));
+  Object.assign(own, { isSent: true, problem: undefined });
   redraw();
-  refusal = await send(order.method ?? 'POST', `${order.path}${order.choice ? `?${new URLSearchParams(form)}` : ''}`, order.body?.(changed(form)));
-  isSent = false;
-  if (!refusal) leave();
+  const { answer, problem } = await (order.run?.(values) ?? request(order, values));
+  Object.assign(own, { isSent: false, problem, result: problem ? null : (order.result ?? warnings)(answer) });
+  if (!problem && !own.result && shown === own) leave();
+  refresh();
   redraw();
 }
 
-const changed = (form) => new Map(order.inputs
-  .map(({ name, now }) => [name, form.get(name)?.trim() ?? now, now])
-  .filter(([, text, now]) => text !== now));
+const warnings = (/** @type {{warnings?: string[]} | undefined} */ answer) =>
+  (answer?.warnings?.length ? html`<p>Saved, with warnings:</p>${answer.warnings.map((text) => html`<p>${text}</p>`)}` : null);
 
-const input = ({ label, name, now, isFixed }) => html`<label>${label}
-  <input name=${name} value=${now} ?disabled=${isFixed} autocomplete="off" autocapitalize="off" spellcheck="false"></label>`;
+function control(/** @type {Input} */ { name, now = '', choices, type, placeholder = '', isRequired, isFixed }) {
+  if (choices) {
+    return html`<select name=${name} ?required=${isRequired}>${choices().map(([value, label]) => html`<option value=${value} ?selected=${value === now}>${label}</option>`)}</select>`;
+  }
+  return type === 'lines' ? html`<textarea name=${name} rows="4" spellcheck="false" ?required=${isRequired}></textarea>`
+    : html`<input name=${name} type=${type ?? 'text'} value=${now} placeholder=${placeholder} ?required=${isRequired} ?disabled=${isFixed}
+      autocomplete="off" autocapitalize="off" spellcheck="false">`;
+}
 
-export const dialog = () => html`<dialog aria-labelledby="order">${order ? html`
-  <form @submit=${give}>
-    <h2 id="order">${order.title}</h2>
-    <p>${order.text}</p>
-    ${order.choice ? html`<label>${order.choice.label}
-      <select name=${order.choice.name}>${order.choice.values.map(([value, word]) => html`<option value=${value} ?selected=${value === order.choice.now}>${word}</option>`)}</select>
-    </label>` : nothing}
-    ${order.inputs?.map(input)}
-    ${refusal ? html`<p class="refusal" role="alert">${refusal.detail} ${refusal.hint}</p>` : nothing}
-    <p class="actions"><button ?disabled=${isSent}>${order.label}</button> <button type="button" @click=${leave}>Cancel</button></p>
-  </form>` : nothing}</dialog>`;
+export const dialog = () => html`<dialog aria-labelledby="order" @close=${clear}>${shown ? html`
+  <h2 id="order">${shown.order.title}</h2>
+  ${shown.result ? html`${shown.result}<p class="actions"><button @click=${leave}>Close</button></p>` : html`<form @submit=${give}>
+    <p>${shown.order.text}</p>
+    ${shown.order.inputs?.map((input) => html`<label>${input.label} ${control(input)}</label>`)}
+    ${refusal(shown.problem)}
+    <p class="actions"><button ?disabled=${shown.isSent}>${shown.order.label}</button> <button type="button" @click=${leave}>Cancel</button></p>
+  </form>`}` : nothing}</dialog>`;

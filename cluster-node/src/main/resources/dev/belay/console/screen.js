@@ -1,16 +1,34 @@
 // What a guest shows, with its keyboard and mouse.
 import { Guest, keyboard, run } from './guest.js';
 import { html, nothing } from './lit-html.js';
+import { button } from './orders.js';
 import { headline } from './overview.js';
+import { paste } from './paste.js';
+import { mayOrder } from './ui.js';
 
 export const needs = (name) => ({ vm: `vms/${encodeURIComponent(name)}` });
 
-export function view({ vm, name }) {
+const viewer = () => document.querySelector('vm-screen[data-state=connected]')?.viewer;
+
+async function ctrlAltDel() {
+  if (!viewer()) return { problem: { detail: 'The screen is not connected.', hint: '' } };
+  viewer().sendCtrlAltDel();
+  return {};
+}
+
+async function fullScreen() {
+  await document.querySelector('vm-screen').requestFullscreen();
+  viewer()?.focus();
+}
+
+export function view({ vm, me, name }) {
+  if (!mayOrder(me)) return headline('quiet', '✕', 'Viewers cannot open a screen', 'It gives control of the guest, so it requires the operator role.');
   if (!vm) return headline('quiet', '?', `VM ${name} not found`, 'It may have been deleted.');
   return html`
     <h1 tabindex="-1">Screen: <a href="#/vm/${name}">${name}</a></h1>
     <p class="soft">${vm.explanation}</p>
-    ${keyboard()}
+    ${keyboard(html`${button('Ctrl-Alt-Del', { title: 'Send Ctrl-Alt-Del?', label: 'Send', text: 'Windows shows its login screen. Most other guests reboot.', run: ctrlAltDel })}
+      ${paste(viewer)} ${document.fullscreenEnabled ? html`<button @click=${fullScreen}>Full screen</button>` : nothing}`)}
     <vm-screen class="guest" name=${name} run=${run(vm)}></vm-screen>
     ${vm.level === 'SYSTEM' ? html`<p class="soft">After a failover, the screen may jump back to an earlier state.</p>` : nothing}`;
 }

@@ -1,7 +1,9 @@
 import { html, nothing } from './lit-html.js';
+import { diskSpace, load } from './load.js';
 import { map } from './map.js';
-import { button, mayOrder } from './orders.js';
+import { button } from './orders.js';
 import { headline } from './overview.js';
+import { mayOrder } from './ui.js';
 import { isLost } from './words.js';
 
 const health = {
@@ -20,6 +22,7 @@ export function view({ overview: { nodes, vms }, me, server, name }) {
     ${headline(isUp ? 'good' : isLost(server) ? 'bad' : 'warn', isUp ? '✓' : isLost(server) ? '✕' : '!', `${name} is ${{ maintenance: 'in maintenance mode', fencing: 'being fenced', 'out-of-reach': 'unreachable' }[server.state] ?? server.state}`, server.explanation)}
     <p class="actions">${isLost(server) ? nothing : html`<a class="button" href="#/what-if/${name}">What if it fails?</a>`} ${mayOrder(me) ? orders(server) : nothing}</p>
     ${server.role === 'server' ? map(nodes, vms.filter((vm) => vm.primary === name || vm.secondary === name)) : nothing}
+    ${server.role === 'server' ? html`<h2>Disk space</h2><div>${diskSpace(name)}</div>${load(`servers/${name}`)}` : nothing}
     ${server.components.length ? html`<h2>Components</h2>
       <ul class="parts">${server.components.map((part) => html`<li class=${health[part.health][0]}>
         <span>${part.kind === 'PRESSURE' ? `${part.name === 'io' ? 'I/O' : part.name} pressure` : `${part.kind.toLowerCase()} ${part.name}`}</span> <b class="sign">${health[part.health][1]}</b> <small>${part.why}</small></li>`)}</ul>` : nothing}`;

@@ -2,8 +2,8 @@
 import { get } from './cluster.js';
 import { Guest, keyboard, run } from './guest.js';
 import { html } from './lit-html.js';
-import { mayOrder } from './orders.js';
 import { headline } from './overview.js';
+import { mayOrder } from './ui.js';
 
 const AGAIN_MS = 3000;
 

@@ -1,17 +1,21 @@
+import { backups } from './backups.js';
 import { change } from './change.js';
+import { devices } from './devices.js';
 import { html, nothing } from './lit-html.js';
+import { load } from './load.js';
 import { map, said } from './map.js';
-import { button, mayOrder } from './orders.js';
+import { button, plain } from './orders.js';
 import { headline } from './overview.js';
 import { timeline } from './timeline.js';
+import { mayOrder } from './ui.js';
 import { gib, isLost, levels, plural, seconds } from './words.js';
 
 export const needs = (name) => {
   const path = `vms/${encodeURIComponent(name)}`;
-  return { vm: path, failovers: `${path}/failovers` };
+  return { vm: path, failovers: `${path}/failovers`, tasks: 'tasks', plans: 'backups' };
 };
 
-export function view({ overview: { nodes, vms }, me, vm, failovers, name }) {
+export function view({ overview: { nodes, vms }, me, vm, failovers, tasks, plans, name }) {
   const line = vms.find((each) => each.name === name);
   if (!vm || !line) return headline('quiet', '?', `VM ${name} not found`, 'It may have been deleted.');
   const { sign, word, tone } = said(line);
@@ -19,16 +23,22 @@ export function view({ overview: { nodes, vms }, me, vm, failovers, name }) {
     ${headline(tone, sign, `${name} is ${word}`, vm.explanation)}
     <p class="actions">${mayOrder(me) ? html`${orders(vm, nodes)} ${change(vm)}` : nothing}
       ${mayOrder(me) && vm.screen && vm.primary ? html`<a class="button" href="#/screen/${name}">Screen</a>` : nothing}
-      <a class="button" href="#/terminal/${name}">Serial console</a></p>
+      <a class="button" href="#/terminal/${name}">Serial console</a>
+      <a class="button" href="#/activity/${name}">Events</a></p>
     ${map(nodes.map((node) => ({ ...node, ifItDies: null })), [line])}
     <h2>Configuration</h2>
     <dl>
+      ${vm.description ? html`<dt>Description</dt><dd>${vm.description}</dd>` : nothing}
+      ${vm.tags ? html`<dt>Tags</dt><dd>${vm.tags.map((tag) => html`<span class="tag">${tag}</span> `)}</dd>` : nothing}
       <dt>Protection level</dt><dd>${vm.level.toLowerCase()}: ${levels[vm.level]}</dd>
       <dt>Resources</dt><dd>${plural(vm.cpus, 'CPU')}, ${gib(vm.memoryMiB)}</dd>
-      ${vm.disks.map((disk) => html`<dt>Disk (${disk.name})</dt><dd>${disk.kind.toLowerCase()}${disk.sizeMiB ? `, ${gib(disk.sizeMiB)}` : ''}</dd>`)}
-      ${vm.nics.map((nic) => html`<dt>Network</dt><dd>${nic.bridge}${nic.vlan ? `, VLAN ${nic.vlan}` : ''}${nic.address ? `, ${nic.address}` : ''}</dd>`)}
+      ${vm.after ? html`<dt>Starts after</dt><dd>${vm.after.join(', ')}</dd>` : nothing}
+      ${vm.placement.apart ? html`<dt>Anti-affinity group</dt><dd>${vm.placement.apart}</dd>` : nothing}
       ${vm.lockstep ? html`<dt>Checkpoints</dt><dd>${vm.lockstep.perSecond.toFixed(1)} per second, each pausing the guest for ${seconds(vm.lockstep.pauseMillis)}</dd>` : nothing}
     </dl>
+    ${devices(vm, me)}
+    ${backups(vm, me, tasks, plans)}
+    ${load(`vms/${name}`)}
     <h2>Failovers and migrations</h2>
     ${failovers?.length ? failovers.toReversed().map(timeline) : html`<p class="soft">No failovers or migrations.</p>`}`;
 }
@@ -49,11 +59,11 @@ function orders({ name, desired, state, level, primary, secondary }, nodes) {
     ${reboot} ${forced}
     ${button('Change protection level', {
       title: `Protection level for ${name}`, label: 'Save', text: `Current level: ${level.toLowerCase()}.`, path: `${path}/protect`,
-      choice: { label: 'Level', name: 'level', now: level.toLowerCase(), values: Object.entries(levels).map(([one, what]) => [one.toLowerCase(), `${one.toLowerCase()}: ${what}`]) },
+      inputs: [{ label: 'Level', name: 'level', now: level.toLowerCase(), choices: () => Object.entries(levels).map(([one, what]) => [one.toLowerCase(), `${one.toLowerCase()}: ${what}`]) }],
     })}
     ${state === 'Lockstep' ? button('Switch over', { title: `Switch ${name} over to ${secondary}?`, text: `Clients may notice a brief delay. Server ${primary} becomes the secondary.`, path: `${path}/switchover` }) : nothing}
     ${state === 'Running' && others.length ? button('Migrate', {
       title: `Live-migrate ${name}?`, text: 'The VM keeps running. Clients may notice a brief delay.', path: `${path}/move`,
-      choice: { label: 'Target server', name: 'to', values: others.map((node) => [node.name, node.name]) },
+      inputs: [{ label: 'Target server', name: 'to', choices: () => plain(others.map((node) => node.name)) }],
     }) : nothing}`;
 }

@@ -9,6 +9,12 @@ export const seconds = (ms) => (ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 10
 /** @type {(mib: number) => string} */
 export const gib = (mib) => (mib < 1024 ? `${mib} MiB` : `${(mib / 1024).toFixed(mib % 1024 ? 1 : 0)} GiB`);
 
+/** @type {(amount: number) => string} */
+export const bytes = (amount) => {
+  const unit = Math.min(4, Math.floor(Math.log2(Math.max(1, amount)) / 10));
+  return `${Number((amount / 1024 ** unit).toFixed(1))} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][unit]}`;
+};
+
 /** With the day, unless that is today. */
 export const time = (/** @type {string} */ iso) => {
   const at = new Date(iso);

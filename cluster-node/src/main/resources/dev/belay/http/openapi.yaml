@@ -329,10 +329,12 @@ paths:
       parameters:
         - {name: to, in: query, required: true, description: An existing directory on the VM's servers. The backup is created in a new subdirectory, schema: {type: string}}
         - {name: keep, in: query, description: 'Number of backups to keep for this cluster, VM and series. Defaults to all', schema: {type: integer, format: int32, minimum: 1, maximum: 10000}}
-        - {name: series, in: query, description: Backup series. Retention applies to each series separately. The name daily is reserved, schema: {type: string, default: manual, pattern: '^[a-z0-9-]{1,40}$'}}
+        - {name: series, in: query, description: Backup series. Retention applies to each series separately. The names daily and snapshot are reserved, schema: {type: string, default: manual, pattern: '^[a-z0-9-]{1,40}$'}}
+        - {name: full, in: query, description: Begin a new chain instead of saving only the changes, schema: {type: boolean, default: false}}
         - {name: acceptMount, in: query, description: Accept that the directory is on different storage than at the last backup, schema: {type: boolean, default: false}}
       responses:
         '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/BackupStep'}}}}
+        '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -516,9 +518,11 @@ paths:
         progress, then done or error. Closing the connection cancels the import and removes its partial files. The image
         is then replicated to the other servers automatically.
       parameters:
-        - {name: from, in: query, required: true, description: The absolute path of the file, schema: {type: string}}
+        - {name: from, in: query, description: The absolute path of the file. Required without url, schema: {type: string}}
+        - {name: url, in: query, description: An HTTP or HTTPS address for the server to download, schema: {type: string}}
       responses:
         '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/ImageStep'}}}}
+        '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '409': {$ref: '#/components/responses/Conflict'}
@@ -555,6 +559,7 @@ paths:
           application/yaml: {schema: {$ref: '#/components/schemas/Import'}}
       responses:
         '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/ImportStep'}}, application/json: {schema: {$ref: '#/components/schemas/ImportStep'}}}}
+        '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '409': {$ref: '#/components/responses/Conflict'}
@@ -1115,6 +1120,7 @@ paths:
       summary: 'List cluster events in pages, in the same order on every node'
       parameters:
         - {name: from, in: query, description: The first offset to return, schema: {type: integer, format: int64, minimum: 1, default: 1}}
+        - {name: latest, in: query, description: 'Without from, begin max events before the end', schema: {type: boolean, default: false}}
         - {name: max, in: query, description: Maximum number of events, schema: {type: integer, format: int32, minimum: 1, maximum: 1000, default: 100}}
         - {name: name, in: query, description: Only events for the VM or server with this name, schema: {type: string}}
         - {name: by, in: query, description: Only requests by this user or token (events of type Asked), schema: {type: string}}
@@ -1185,6 +1191,251 @@ paths:
         '200': {description: This document, content: {application/yaml: {schema: {type: string}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/backups:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    get:
+      tags: [VMs]
+      operationId: listBackups
+      x-role: viewer
+      summary: List a VM's backups and snapshots
+      description: >-
+        Newest first, up to 200 for each server. Those that only an unreachable server has are missing.
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Backup'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/backups/{backup}:
+    parameters: [{$ref: '#/components/parameters/vm'}, {name: backup, in: path, required: true, description: The name of a snapshot or backup, schema: {type: string}}]
+    delete:
+      tags: [VMs]
+      operationId: removeBackup
+      x-role: operator
+      summary: Remove a snapshot or backup
+      description: >-
+        Its files stay until no later one depends on them. Removing a backup requires the operator role for all VMs.
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Backup'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/snapshots:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    post:
+      tags: [VMs]
+      operationId: snapshotVm
+      x-role: operator
+      summary: Take a snapshot of a VM's mirrored disks
+      description: >-
+        The response begins once the point in time is fixed.
+      parameters:
+        - {name: as, in: query, required: true, description: The snapshot name, schema: {type: string}}
+      responses:
+        '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/BackupStep'}}}}
+        '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/revert:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    post:
+      tags: [VMs]
+      operationId: revertVm
+      x-role: operator
+      summary: Revert a VM to a snapshot or backup
+      description: >-
+        Verifies it first. The last line means that the revert is stored; the VM is then powered off and, if it was running, started again.
+      parameters:
+        - {name: to, in: query, required: true, description: The name of a snapshot or backup, schema: {type: string}}
+      responses:
+        '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/TaskStep'}}}}
+        '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/clone:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    post:
+      tags: [VMs]
+      operationId: cloneVm
+      x-role: operator
+      summary: Create a stopped copy of a VM
+      description: >-
+        Requires the operator role for all VMs.
+      parameters:
+        - {name: as, in: query, required: true, description: The name of the copy, schema: {type: string}}
+        - {name: from, in: query, description: A snapshot or backup. Defaults to a new snapshot, schema: {type: string}}
+      responses:
+        '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/TaskStep'}}}}
+        '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/load:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    get:
+      tags: [VMs]
+      operationId: showVmLoad
+      x-role: viewer
+      summary: Get a VM's load history
+      parameters:
+        - {name: day, in: query, description: Five-minute averages for a day instead of ten-second samples for an hour, schema: {type: boolean}}
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Load'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /servers/{name}/load:
+    parameters: [{name: name, in: path, required: true, description: The server name, schema: {type: string}}]
+    get:
+      tags: [cluster]
+      operationId: showServerLoad
+      x-role: viewer
+      summary: Get a server's load history and free disk space
+      parameters:
+        - {name: day, in: query, description: Five-minute averages for a day instead of ten-second samples for an hour, schema: {type: boolean}}
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Load'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        default: {$ref: '#/components/responses/Failure'}
+  /images/{name}/upload:
+    parameters: [{$ref: '#/components/parameters/image'}]
+    post:
+      tags: [VMs]
+      operationId: uploadImage
+      x-role: operator
+      summary: Upload an ISO or disk image to a server
+      description: >-
+        The response begins when the whole body is stored.
+      requestBody:
+        required: true
+        content:
+          application/octet-stream: {schema: {type: string, format: binary}}
+      responses:
+        '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/ImageStep'}}}}
+        '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /bridges:
+    get:
+      tags: [cluster]
+      operationId: listBridges
+      x-role: viewer
+      summary: List the bridges that VMs can be attached to
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Bridge'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+  /spread:
+    get:
+      tags: [cluster]
+      operationId: proposeSpread
+      x-role: viewer
+      summary: Propose up to 50 live migrations that improve placement
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Move'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+    post:
+      tags: [cluster]
+      operationId: spread
+      x-role: operator
+      summary: Make live migrations one at a time
+      description: >-
+        Waits until each VM is protected again, and stops at the first that cannot migrate.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {type: object, properties: {moves: {type: array, items: {$ref: '#/components/schemas/Move'}}}}}
+      responses:
+        '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/TaskStep'}}}}
+        '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /tasks:
+    get:
+      tags: [cluster]
+      operationId: listTasks
+      x-role: viewer
+      summary: List the long operations that were started through this node
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Task'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+  /tasks/{name}:
+    parameters: [{name: name, in: path, required: true, description: The task ID, schema: {type: string}}]
+    delete:
+      tags: [cluster]
+      operationId: cancelTask
+      x-role: operator
+      summary: Cancel a task
+      responses:
+        '202': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        default: {$ref: '#/components/responses/Failure'}
+  /users/{name}/reset:
+    parameters: [{name: name, in: path, required: true, description: The user name, schema: {type: string}}]
+    post:
+      tags: [access]
+      operationId: resetPassword
+      x-role: admin
+      summary: Reset a user's password and end their sessions
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Invitation'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /session/password:
+    put:
+      tags: [access]
+      operationId: changePassword
+      x-role: viewer
+      summary: Change your password and end your other sessions
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {type: object, required: [password, newPassword], properties: {password: {type: string}, newPassword: {type: string, minLength: 8}}}}
+      responses:
+        '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
 components:
   securitySchemes:
@@ -1270,6 +1521,9 @@ components:
         rng: {type: boolean, description: 'Add a virtio random number device. Default: true for a new VM, otherwise unchanged'}
         tpm: {type: boolean, description: 'Add a TPM 2.0. Default: true for a new Windows VM with UEFI, otherwise unchanged'}
         generationId: {type: string, description: 'auto, none or a UUID. A new VM always gets a new value. Default: auto for a new Windows VM, otherwise unchanged'}
+        description: {type: string, maxLength: 1000, description: One line about the VM}
+        tags: {type: array, items: {type: string}, maxItems: 16}
+        after: {type: array, items: {type: string}, maxItems: 16, description: The VMs that start before this one}
         timeZone: {type: string, description: 'The time zone of a Windows guest, such as America/New_York. Default: that of the server'}
         priority: {type: integer, format: int32, minimum: 0, maximum: 1000, description: VMs with a higher priority go first when capacity is low or many VMs are starting. Defaults to 100}
         placement: {$ref: '#/components/schemas/Placement'}
@@ -1395,6 +1649,66 @@ components:
         ended: {type: string, format: date-time}
         folder: {type: string, nullable: true, description: 'The backup directory, or null if the backup failed'}
         remark: {type: string, description: 'Human-readable details: the error, or the server that made the backup and any warnings'}
+    Backup:
+      type: object
+      required: [name, snapshot, series, created, folder, servers, bytes, parent, problem]
+      properties:
+        name: {type: string}
+        snapshot: {type: boolean}
+        series: {type: string}
+        created: {type: string, format: date-time}
+        folder: {type: string}
+        servers: {type: array, items: {type: string}, description: The servers that can read it}
+        bytes: {type: integer, format: int64, description: The size of its own files}
+        parent: {type: string, nullable: true, description: The backup that it depends on. Null for a full one}
+        problem: {type: string, nullable: true, description: Why it cannot be restored}
+    Load:
+      type: object
+      required: [at, cpuPercent, memoryBytes, diskReadBytes, diskWriteBytes, networkInBytes, networkOutBytes, diskFreeBytes, diskTotalBytes]
+      properties:
+        at: {type: integer, format: int64, description: Seconds since 1970}
+        cpuPercent: {type: number, format: double, description: Of all its CPUs}
+        memoryBytes: {type: integer, format: int64}
+        diskReadBytes: {type: integer, format: int64, description: Per second}
+        diskWriteBytes: {type: integer, format: int64, description: Per second}
+        networkInBytes: {type: integer, format: int64, description: Per second}
+        networkOutBytes: {type: integer, format: int64, description: Per second}
+        diskFreeBytes: {type: integer, format: int64, description: In the server's disk directory}
+        diskTotalBytes: {type: integer, format: int64}
+    Bridge:
+      type: object
+      required: [name, servers]
+      properties:
+        name: {type: string}
+        servers: {type: array, items: {type: string}}
+    Move:
+      type: object
+      required: [vm, to]
+      properties:
+        vm: {type: string}
+        from: {type: string}
+        to: {type: string}
+        why: {type: string}
+    Task:
+      type: object
+      required: [id, title, vm, startedAt, state, percent, message]
+      properties:
+        id: {type: integer, format: int64}
+        title: {type: string}
+        vm: {type: string, nullable: true}
+        startedAt: {type: string, format: date-time}
+        state: {type: string, enum: [RUNNING, DONE, FAILED, CANCELED]}
+        percent: {type: integer, format: int32}
+        message: {type: string, description: 'Its warnings, or why it failed'}
+    TaskStep:
+      type: object
+      required: [done]
+      properties:
+        done: {type: boolean}
+        percent: {type: integer, format: int32}
+        warning: {type: string}
+        error: {type: string}
+        name: {type: string, description: The VM}
     BackupStep:
       type: object
       required: [done]
@@ -1463,9 +1777,13 @@ components:
         memoryMiB: {$ref: '#/components/schemas/Size'}
         priority: {type: integer, format: int32, minimum: 0, maximum: 1000, description: Can be changed while the VM is running}
         secureBoot2023: {type: boolean, description: Add Microsoft's 2023 Secure Boot certificates at each start if they are missing}
+        description: {type: string, maxLength: 1000, description: One line about the VM}
+        tags: {type: array, items: {type: string}, maxItems: 16}
+        after: {type: array, items: {type: string}, maxItems: 16, description: The VMs that start before this one}
+        apart: {type: string, description: VMs with the same group avoid each other's servers}
         disks:
           type: array
-          description: New disk sizes. Disks cannot shrink
+          description: New disk sizes. Mirrored disks can grow while the VM is running. Disks cannot shrink
           items:
             type: object
             required: [name, sizeMiB]
@@ -1539,6 +1857,9 @@ components:
         rng: {type: boolean, description: Present only if the VM has a random number device}
         tpm: {type: boolean, description: Present only if the VM has a TPM}
         generationId: {type: string, description: Changes when the VM is restored. Absent if the VM has none}
+        description: {type: string, maxLength: 1000, description: One line about the VM}
+        tags: {type: array, items: {type: string}, maxItems: 16}
+        after: {type: array, items: {type: string}, maxItems: 16, description: The VMs that start before this one}
         timeZone: {type: string, description: Present only if set}
         placement: {allOf: [{$ref: '#/components/schemas/Placement'}]}
         kernel: {type: string, nullable: true}
@@ -1578,6 +1899,7 @@ components:
         only: {type: array, items: {type: string}, description: Run only on these servers. Empty means any server}
         prefer: {type: array, items: {type: string}}
         avoid: {type: array, items: {type: string}}
+        apart: {type: string, description: VMs with the same group avoid each other's servers}
     Disk:
       type: object
       required: [name, kind, path, format, sizeMiB, readOnly, bus]
@@ -1748,7 +2070,7 @@ components:
         ifItDies: {type: string, nullable: true, description: 'A short prediction of what happens if this server fails. Null for witnesses, for unreachable servers, and in clusters with more than eight servers'}
     VmLine:
       type: object
-      required: [name, level, condition, primary, secondary, lockstep, percent]
+      required: [name, level, condition, primary, secondary, lockstep, percent, tags]
       properties:
         name: {$ref: '#/components/schemas/VmName'}
         level: {type: string, enum: [RESTART, COMPONENT, SYSTEM]}
@@ -1757,6 +2079,7 @@ components:
         secondary: {type: string, nullable: true}
         lockstep: {type: boolean, description: Whether the VM is in lockstep}
         percent: {type: integer, format: int32, nullable: true, description: 'Sync progress, or null if the VM is not syncing'}
+        tags: {type: array, items: {type: string}}
     Passage:
       type: object
       description: 'A failover, migration or local restart of one VM'

@@ -817,9 +817,9 @@ class CliTest {
             value = {
                 "vm ps | Did you mean: belay vm list",
                 "vm destroy web | Did you mean: belay vm stop <name> --kill",
-                "vm rm web | Did you mean: belay vm delete <name>",
+                "vm undefine web | Did you mean: belay vm delete <name>",
                 "vm reset web | belay vm reboot <name> --kill",
-                "vm migrate web | belay vm move <name> <server>",
+                "vm relocate web | belay vm move <name> <server>",
                 "vm evacuate web | belay server maintenance <server>",
                 "vm rename web shop | --with-disks-of <old>",
                 "vm strat web | Did you mean: belay vm start",
@@ -937,7 +937,7 @@ class CliTest {
     }
 
     private int run(StringWriter to, String words) {
-        return execute(to, words.split(" "));
+        return execute(to, CliCommands.usual(words.split(" ")));
     }
 
     private int execute(StringWriter to, String... words) {
@@ -983,7 +983,34 @@ class CliTest {
 
     @Test
     void aMissingFeatureIsNamedWithItsAlternative() {
-        assertThat(belay("vm snapshot web")).isEqualTo(2);
-        assertThat(err()).contains("belay vm backup");
+        assertThat(belay("vm ssh web")).isEqualTo(2);
+        assertThat(err()).contains("belay vm terminal");
+    }
+
+    @Test
+    void aVmIsCreatedFromFlagsAndEditedWithFamiliarWords() {
+        assertThat(belay("vm create db --memory 64M --cpus 2 --network br0:20 --no-start"))
+                .as(this::err)
+                .isZero();
+        assertThat(belay("vm create app --memory 64M --no-start")).isZero();
+        assertThat(belay("vm edit app --after db --tags a,b --description <b>x --apart web"))
+                .as(this::err)
+                .isZero();
+
+        assertThat(belay("vm edit db --after app")).isEqualTo(1);
+        assertThat(err()).contains("'db' after VM 'app' after VM 'db'");
+        assertThat(belay("vm ls -o json")).isZero();
+        assertThat(out())
+                .contains(
+                        "\"vlan\":20",
+                        "\"sizeMiB\":20480",
+                        "\"tags\":[\"a\",\"b\"]",
+                        "<b>x",
+                        "\"apart\":\"web\"");
+        assertThat(belay("node list")).isZero();
+        assertThat(out()).contains("alpha");
+        assertThat(belay("vm revert db one")).isEqualTo(1);
+        assertThat(err()).contains("--yes");
+        assertThat(belay("vm rm db")).isZero();
     }
 }

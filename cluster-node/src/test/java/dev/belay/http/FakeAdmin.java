@@ -5,6 +5,7 @@ import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
 import dev.belay.admin.Readiness;
 import dev.belay.admin.ServerQueries;
+import dev.belay.cluster.BackupHistory;
 import dev.belay.cluster.Build;
 import dev.belay.cluster.ClusterVersion;
 import dev.belay.cluster.DurationTally;
@@ -64,6 +65,7 @@ import dev.belay.feature.drill.DrillFeature;
 import dev.belay.feature.drill.Drills;
 import dev.belay.feature.encryption.EncryptionFeature;
 import dev.belay.feature.image.ImageFeature;
+import dev.belay.feature.image.ImageTransfer;
 import dev.belay.feature.importing.ImportFeature;
 import dev.belay.feature.membership.MembershipFeature;
 import dev.belay.feature.membership.MembershipResource;
@@ -89,6 +91,7 @@ import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.Fitness;
 import dev.belay.replica.GuestDoor;
+import dev.belay.replica.LoadHistory;
 import dev.belay.replica.LockstepFigures;
 import dev.belay.server.GuestStreams;
 import dev.belay.server.ServerDesk;
@@ -106,6 +109,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.server.Route;
 import org.apache.pekko.stream.javadsl.Flow;
@@ -121,6 +125,15 @@ public final class FakeAdmin
         implements ClusterReader, EntityRequests, ServerQueries, AccountStore, Drills, Upgrade {
     /** Set this before the API is created. Empty: the node is a witness. */
     public Optional<Staging> staging = Optional.empty();
+
+    public Optional<ImageTransfer> transfers = Optional.empty();
+    public volatile ServerDesk.StorageTold storage =
+            new ServerDesk.StorageTold(false, Optional.empty());
+    public final LoadHistory load = new LoadHistory();
+    private final Tasks tasks = new Tasks();
+
+    /** Gets the file of each image that is added. */
+    public volatile Consumer<String> adding = _ -> {};
 
     public static final ServerName ALPHA = new ServerName("alpha");
     public static final ServerName BETA = new ServerName("beta");
@@ -263,6 +276,7 @@ public final class FakeAdmin
 
     /** Makes one at once, whatever the file is. A name with "iso" is that of a medium. */
     private CompletionStage<Reply<GuestStreams>> addImage(String name, String file, Asked by) {
+        adding.accept(file);
         if (file.endsWith(".txt")) {
             return CompletableFuture.completedFuture(
                     Reply.conflict("The file %s is no image".formatted(file)));
@@ -388,6 +402,7 @@ public final class FakeAdmin
                     tell(vm, new VmInput.SoloDone(winner, loser, List.of()));
             case VmAction.BorrowDisks _,
                     VmAction.SetMedia _,
+                    VmAction.GrowDisks _,
                     VmAction.Release _,
                     VmAction.AskStanding _,
                     VmAction.Confirm _,
@@ -796,7 +811,7 @@ public final class FakeAdmin
     }
 
     public ApiContext context(Limits limits, Endpoint endpoint) {
-        return new ApiContext(this, this, this, limits, endpoint);
+        return new ApiContext(this, this, this, limits, endpoint, tasks);
     }
 
     public MembershipResource joining() {
@@ -820,18 +835,19 @@ public final class FakeAdmin
                 new MetricsResource.Local(
                         () -> List.of(figures(new VmName("web"))),
                         this::leaseRenewals,
-                        () -> DurationTally.Counted.NOTHING);
+                        () -> DurationTally.Counted.NOTHING,
+                        load::latest);
         var resources =
                 Stream.of(
                         VmFeature.resources(api),
                         ServerFeature.resources(api, this::readmit),
                         StatusFeature.resources(api, feed, local),
                         AccessFeature.resources(api, this),
-                        BackupFeature.resources(api, this::backUp),
+                        BackupFeature.resources(api, this::backUp, new BackupHistory()),
                         DrillFeature.resources(api, this),
                         EncryptionFeature.resources(api),
                         UpgradeFeature.resources(api, this, () -> Optional.of("a")),
-                        ImageFeature.resources(api, this::addImage),
+                        ImageFeature.resources(api, this::addImage, transfers),
                         ImportFeature.resources(api, staging),
                         MembershipFeature.resources(api, members()),
                         AlertFeature.resources(() -> deliveries));
@@ -865,6 +881,9 @@ public final class FakeAdmin
                                             : Optional.of("it is in use"));
                     case ServerDesk.Measure(var vm, _) ->
                             new ServerDesk.Measured(Optional.of(figures(vm)));
+                    case ServerDesk.AskLoad(var vm, var day, _) when isAlpha ->
+                            new ServerDesk.LoadTold(load.of(vm, day));
+                    case ServerDesk.AskStorage _ -> storage;
                     case ServerDesk.AskClock _ -> new ServerDesk.ClockTold(clockLag);
                     case ServerDesk.AskOutlook _ -> new ServerDesk.OutlookTold(outlook);
                     case ServerDesk.ReadConsole _ when isAlpha ->

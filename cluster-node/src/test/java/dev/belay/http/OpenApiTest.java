@@ -18,6 +18,7 @@ import dev.belay.decision.vm.words.Departure;
 import dev.belay.decision.vm.words.Explanation.Protection;
 import dev.belay.feature.access.AccessResource;
 import dev.belay.feature.access.SessionResource;
+import dev.belay.feature.backup.BackupCatalog;
 import dev.belay.feature.backup.BackupPlanResource;
 import dev.belay.feature.drill.DrillPlanResource;
 import dev.belay.feature.drill.DrillView;
@@ -42,6 +43,7 @@ import dev.belay.model.NicSpec;
 import dev.belay.model.Placement;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.replica.LoadSample;
 import dev.belay.replica.LockstepFigures;
 import dev.belay.spec.SpecFields;
 import java.io.IOException;
@@ -152,6 +154,9 @@ class OpenApiTest {
                 Arguments.of("BackupTry", BackupPlan.BackupTry.class),
                 Arguments.of("Image", ImageResource.ImageView.class),
                 Arguments.of("LackingServer", ImageResource.LackingServer.class),
+                Arguments.of("Backup", BackupCatalog.BackupView.class),
+                Arguments.of("Load", LoadSample.class),
+                Arguments.of("Task", Tasks.Task.class),
                 Arguments.of("Nic", NicSpec.class),
                 Arguments.of("Lockstep", LockstepFigures.class),
                 Arguments.of("Failover", FailoverView.class),
@@ -195,7 +200,7 @@ class OpenApiTest {
                 .containsExactlyElementsOf(
                         fields.stream()
                                 .filter(field -> !SpecFields.OMITTED_WHEN_OFF.contains(field))
-                                .filter(field -> !List.of("vlan", "ipv6").contains(field))
+                                .filter(field -> !List.of("vlan", "ipv6", "apart").contains(field))
                                 .toList());
     }
 
@@ -206,7 +211,9 @@ class OpenApiTest {
         for (var component : type.getRecordComponents()) {
             assertThat(mayBeNull(property(name, component.getName())))
                     .as("%s.%s", name, component.getName())
-                    .isEqualTo(component.getType() == java.util.Optional.class);
+                    .isEqualTo(
+                            component.getType() == java.util.Optional.class
+                                    && !component.getName().equals("apart"));
         }
     }
 
@@ -227,7 +234,9 @@ class OpenApiTest {
         assertThat(texts(schema("VM").path("required"))).containsExactlyInAnyOrderElementsOf(names);
         // Present only when they are set.
         names.addAll(
-                List.of("secureBoot2023 vapic cpu uuid rng tpm generationId timeZone".split(" ")));
+                List.of(
+                        "secureBoot2023 vapic cpu uuid rng tpm generationId timeZone description tags after"
+                                .split(" ")));
         assertThat(properties("VM")).containsExactlyInAnyOrderElementsOf(names);
         for (var component : own) {
             assertThat(mayBeNull(property("VM", component.getName())))

@@ -41,7 +41,7 @@ public final class SimulatedCluster implements AutoCloseable {
     private final Map<String, Object> settings;
     private volatile boolean closed;
 
-    private SimulatedCluster(Path folder, Map<String, Object> settings) {
+    private SimulatedCluster(Path folder, Map<String, Object> settings, int servers) {
         this.folder = folder;
         this.settings = settings;
         // The addresses are taken from 127.0.0.0/8 by this process's number, so that two clusters
@@ -51,6 +51,9 @@ public final class SimulatedCluster implements AutoCloseable {
         addresses.put("alpha", network + 1);
         addresses.put("beta", network + 2);
         addresses.put(WITNESS, network + 3);
+        for (int k = SERVERS.size() + 1; k <= servers; k++) {
+            addresses.put("server" + k, network + (k + 1));
+        }
     }
 
     /**
@@ -59,10 +62,23 @@ public final class SimulatedCluster implements AutoCloseable {
      * @param settings of every node, by their keys
      */
     public static SimulatedCluster start(Map<String, Object> settings) {
+        return start(settings, SERVERS.size());
+    }
+
+    /** The servers beyond the first two do not vote. */
+    public static SimulatedCluster start(Map<String, Object> settings, int servers) {
         try {
-            var cluster = new SimulatedCluster(Files.createTempDirectory("belay-scale"), settings);
+            var cluster =
+                    new SimulatedCluster(
+                            Files.createTempDirectory("belay-scale"), settings, servers);
             try {
-                cluster.addresses.keySet().forEach(cluster::start);
+                for (var name : cluster.names()) {
+                    cluster.start(name);
+                    // Many JVMs that start together would starve each other.
+                    if (!SERVERS.contains(name)) {
+                        await(name + " to be ready", () -> cluster.isReady(name));
+                    }
+                }
                 cluster.awaitReady();
                 return cluster;
             } catch (RuntimeException e) {
@@ -147,10 +163,7 @@ public final class SimulatedCluster implements AutoCloseable {
     }
 
     private HttpRequest.Builder request(String node, String path) {
-        return HttpRequest.newBuilder(
-                        URI.create(
-                                "http://%s:%d/api/v1/%s"
-                                        .formatted(addresses.get(node), PORT, path)))
+        return HttpRequest.newBuilder(console(node).resolve("api/v1/" + path))
                 .timeout(Duration.ofSeconds(60));
     }
 
@@ -192,13 +205,15 @@ public final class SimulatedCluster implements AutoCloseable {
         var all =
                 addresses.entrySet().stream()
                         .map(node ->
-                                "{ name = %s, address = %s, role = %s }"
+                                "{ name = %s, address = %s, role = %s, voter = %s }"
                                         .formatted(
                                                 node.getKey(),
                                                 quoted(node.getValue()),
                                                 node.getKey().equals(WITNESS)
                                                         ? "witness"
-                                                        : "server"))
+                                                        : "server",
+                                                node.getKey().equals(WITNESS)
+                                                        || SERVERS.contains(node.getKey())))
                         .collect(Collectors.joining(", "));
         var text =
                 """
@@ -243,5 +258,9 @@ public final class SimulatedCluster implements AutoCloseable {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    public URI console(String node) {
+        return URI.create("http://%s:%d/".formatted(addresses.get(node), PORT));
     }
 }

@@ -1,16 +1,19 @@
 package dev.belay.bench.scale;
 
+import dev.belay.backup.LocalBackups;
 import dev.belay.cluster.QemuBuilds;
 import dev.belay.decision.Past;
 import dev.belay.decision.Qemu;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.model.CdromSpec;
+import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.replica.BackupStore;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.Fitness;
@@ -18,6 +21,7 @@ import dev.belay.replica.GuestDoor;
 import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore;
+import dev.belay.replica.LoadHistory;
 import dev.belay.replica.LockstepFigures;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.ReplicaStatus;
@@ -46,6 +50,8 @@ final class SimulatedHypervisor implements Replicas, ServerLook {
     private static final String DETAIL = "simulated: there is no guest";
 
     private final Path folder;
+    private final LoadHistory load = new LoadHistory();
+    private final BackupStore backups = new LocalBackups();
     private final Map<VmName, ReplicaStatus> replicas = new ConcurrentHashMap<>();
 
     SimulatedHypervisor(Path folder) {
@@ -255,5 +261,33 @@ final class SimulatedHypervisor implements Replicas, ServerLook {
     public CompletionStage<GuestLine> verify(RunRight replica, boolean repair) {
         return CompletableFuture.failedFuture(
                 new HypervisorException("A simulated VM has no disks", false));
+    }
+
+    @Override
+    public CompletionStage<Void> grow(RunRight replica, List<DiskSpec> disks) {
+        return CompletableFuture.allOf();
+    }
+
+    @Override
+    public BackupStore backups() {
+        return backups;
+    }
+
+    @Override
+    public void sampleLoad() {}
+
+    @Override
+    public LoadHistory load() {
+        return load;
+    }
+
+    @Override
+    public CompletionStage<List<String>> bridges() {
+        return CompletableFuture.completedFuture(List.of());
+    }
+
+    @Override
+    public boolean isSaving(VmName vm) {
+        return false;
     }
 }

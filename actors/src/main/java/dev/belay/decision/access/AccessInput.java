@@ -34,4 +34,16 @@ public sealed interface AccessInput {
             implements AccessInput {}
 
     record RemoveToken(String name) implements AccessInput {}
+
+    /** An admin ends a user's logins and password, and gives them a new invitation. */
+    record ResetPassword(String name, Secret invitation) implements AccessInput {}
+
+    /**
+     * A user replaces their password, which ends their other logins.
+     *
+     * @param old the hash with which the old password was compared
+     * @param word the login that stays
+     */
+    record ChangePassword(String name, Secret old, Secret password, Secret word)
+            implements AccessInput {}
 }

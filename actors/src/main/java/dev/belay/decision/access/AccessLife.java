@@ -87,12 +87,46 @@ public final class AccessLife {
                             .findFirst()
                             .map(user -> accepted(new LoggedOut(at, user.name(), word)))
                             .orElseGet(() -> new Ignored<>("no such session"));
+            case AccessInput.ResetPassword(var name, var invitation) ->
+                    accounts.user(name)
+                            .map(user ->
+                                    accepted(
+                                            new UserAdded(
+                                                    at,
+                                                    name,
+                                                    user.may(),
+                                                    new Pass(
+                                                            "invitation",
+                                                            invitation,
+                                                            at.plus(INVITATION_LASTS)))))
+                            .orElseGet(() -> rejected(Reason.NOT_FOUND, "No such user: " + name));
+            case AccessInput.ChangePassword change -> change(accounts, at, change);
             case AccessInput.IssueToken token -> issue(accounts, at, token);
             case AccessInput.RemoveToken(var name) ->
                     accounts.token(name).isPresent()
                             ? accepted(new TokenRemoved(at, name))
                             : rejected(Reason.NOT_FOUND, "No such token: " + name);
         };
+    }
+
+    private static Decision<AccessEvent, Void> change(
+            Accounts accounts, Instant at, AccessInput.ChangePassword change) {
+        var user =
+                accounts.user(change.name())
+                        .filter(known -> known.password().equals(Optional.of(change.old())));
+        if (user.isEmpty()) {
+            return rejected(Reason.CONFLICT, "The account was changed meanwhile. Try again");
+        }
+        var ended =
+                user.get().logins().stream()
+                        .map(Pass::secret)
+                        .filter(word -> !word.equals(change.word()))
+                        .map(word -> new LoggedOut(at, change.name(), word));
+        return accepted(
+                Stream.concat(
+                                Stream.of(new PasswordSet(at, change.name(), change.password())),
+                                ended)
+                        .toArray(AccessEvent[]::new));
     }
 
     private static boolean isIn(List<Pass> logins, Secret word) {
@@ -145,8 +179,11 @@ public final class AccessLife {
             return Optional.of(
                     new Rejected<>(
                             Reason.EXISTS,
-                            "A %s named %s already exists. Remove it first"
-                                    .formatted(hasBegun ? "user" : "token", name)));
+                            hasBegun
+                                    ? "A user named %1$s already exists. To reset the password: belay user reset %1$s"
+                                            .formatted(name)
+                                    : "A token named %s already exists. Remove it first"
+                                            .formatted(name)));
         }
         return others >= MOST
                 ? Optional.of(

@@ -9,13 +9,16 @@ import java.util.Set;
  * Where a backup goes.
  *
  * @param folder does not exist yet, and does when the backup is whole; the folder around it is the
- *     user's, on the server that makes the backup
+ *     user's, on the server that makes the backup. A relative one is in its disk directory
  * @param specification of a VM that begins with these disks, for whoever restores it
  * @param keep how many backups of its series may stay there; older ones go when this one is whole.
  *     0: all stay
  * @param needed folders with images of VMs that exist: they stay whatever {@code keep} says
  */
 public record BackupOrder(String folder, String specification, int keep, Set<String> needed) {
+    /** Where snapshots go if the VM has no backup schedule. */
+    public static final String LOCAL_SNAPSHOTS = "snapshots";
+
     public BackupOrder {
         needed = Set.copyOf(needed);
     }

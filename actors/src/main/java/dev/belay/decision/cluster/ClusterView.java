@@ -11,6 +11,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -25,6 +26,7 @@ import java.util.Optional;
  *     looked for only when people are told
  * @param outlook likewise
  * @param votes likewise
+ * @param related the wanted VMs that the placement or start of others depends on
  */
 public record ClusterView(
         List<ServerView> servers,
@@ -32,19 +34,21 @@ public record ClusterView(
         List<Claim> claims,
         Map<VmName, Shortage> shortages,
         Outlook outlook,
-        Votes votes) {
+        Votes votes,
+        Map<VmName, Related> related) {
     public static final ClusterView EMPTY = new ClusterView(List.of());
 
     public ClusterView {
         servers = List.copyOf(servers);
         claims = List.copyOf(claims);
         shortages = Map.copyOf(shortages);
+        related = Map.copyOf(related);
     }
 
     /** No shortage is known. */
     public ClusterView(
             List<ServerView> servers, Optional<Disarming> disarming, List<Claim> claims) {
-        this(servers, disarming, claims, Map.of(), Outlook.NONE, Votes.UNKNOWN);
+        this(servers, disarming, claims, Map.of(), Outlook.NONE, Votes.UNKNOWN, Map.of());
     }
 
     /** Armed, and nobody waits. */
@@ -53,15 +57,15 @@ public record ClusterView(
     }
 
     public ClusterView with(Map<VmName, Shortage> found) {
-        return new ClusterView(servers, disarming, claims, found, outlook, votes);
+        return new ClusterView(servers, disarming, claims, found, outlook, votes, related);
     }
 
     public ClusterView with(Outlook told) {
-        return new ClusterView(servers, disarming, claims, shortages, told, votes);
+        return new ClusterView(servers, disarming, claims, shortages, told, votes, related);
     }
 
     public ClusterView with(Votes counted) {
-        return new ClusterView(servers, disarming, claims, shortages, outlook, counted);
+        return new ClusterView(servers, disarming, claims, shortages, outlook, counted, related);
     }
 
     /** Gives the view that there would be if this were so of that server. */
@@ -74,13 +78,68 @@ public record ClusterView(
                 claims,
                 shortages,
                 outlook,
-                votes);
+                votes,
+                related);
     }
 
     /** Gives the view that there would be without a disarming. */
     public ClusterView armed() {
-        return new ClusterView(servers, Optional.empty(), claims, shortages, outlook, votes);
+        return new ClusterView(
+                servers, Optional.empty(), claims, shortages, outlook, votes, related);
     }
+
+    public ClusterView withOrderedClaimsOnly() {
+        return new ClusterView(
+                servers,
+                disarming,
+                claims.stream().filter(Claim::isOrdered).toList(),
+                shortages,
+                outlook,
+                votes,
+                related);
+    }
+
+    public ClusterView withRelated(Map<VmName, Related> vms) {
+        return new ClusterView(servers, disarming, claims, shortages, outlook, votes, vms);
+    }
+
+    /** Returns the view as if that VM were booting on this server. */
+    public ClusterView withBooting(VmName vm, ServerName server) {
+        return with(vm, server, false);
+    }
+
+    /** Returns the view as if that VM had moved to this server without a reboot. */
+    public ClusterView withMoved(VmName vm, ServerName server) {
+        return with(vm, server, true);
+    }
+
+    private ClusterView with(VmName vm, ServerName server, boolean isUp) {
+        var all = new HashMap<>(related);
+        all.computeIfPresent(
+                vm, (_, known) -> new Related(known.apart(), Optional.of(server), isUp));
+        return withRelated(all);
+    }
+
+    /** Counts the VMs on a server that this one should stay apart from. */
+    public long rivals(VmSpec vm, ServerName server) {
+        var group = vm.placement().apart();
+        return group.isEmpty()
+                ? 0
+                : related.entrySet().stream()
+                        .filter(other ->
+                                !other.getKey().equals(vm.name())
+                                        && other.getValue().apart().equals(group)
+                                        && other.getValue().server().equals(Optional.of(server)))
+                        .count();
+    }
+
+    /**
+     * A VM that has an anti-affinity group, or that another one starts after.
+     *
+     * @param server where it runs or is about to
+     * @param isUp whether it has run long enough to have booted
+     */
+    public record Related(Optional<String> apart, Optional<ServerName> server, boolean isUp) {}
 
     public Optional<ServerView> server(ServerName name) {
         return servers.stream().filter(server -> server.name().equals(name)).findFirst();
@@ -223,11 +282,21 @@ public record ClusterView(
      * A VM that shall run and has no room yet.
      *
      * @param no servers that it cannot have now: they refused it, or it may not move there
+     * @param isOrdered whether it waits only for its start order, which is limited in time
      */
     public record Claim(
-            VmName vm, int priority, int memoryMiB, Placement wish, List<ServerName> no) {
+            VmName vm,
+            int priority,
+            int memoryMiB,
+            Placement wish,
+            List<ServerName> no,
+            boolean isOrdered) {
         public Claim {
             no = List.copyOf(no);
+        }
+
+        public Claim(VmName vm, int priority, int memoryMiB, Placement wish, List<ServerName> no) {
+            this(vm, priority, memoryMiB, wish, no, false);
         }
     }
 

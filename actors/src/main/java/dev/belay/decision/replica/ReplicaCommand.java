@@ -3,6 +3,7 @@ package dev.belay.decision.replica;
 import dev.belay.decision.Past;
 import dev.belay.decision.VmInput;
 import dev.belay.model.CdromSpec;
+import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
@@ -38,6 +39,13 @@ public sealed interface ReplicaCommand {
     record PutIn(RunRight right, List<CdromSpec> drives) implements ReplicaCommand {
         public PutIn {
             drives = List.copyOf(drives);
+        }
+    }
+
+    /** To the hypervisor: grow the disks. DisksGrown goes to the entity if that succeeds. */
+    record Grow(RunRight right, List<DiskSpec> disks) implements ReplicaCommand {
+        public Grow {
+            disks = List.copyOf(disks);
         }
     }
 

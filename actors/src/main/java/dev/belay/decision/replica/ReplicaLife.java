@@ -131,6 +131,14 @@ public final class ReplicaLife {
                     ifRuns(state, right, runs -> ReplicaErrands.goSolo(state, runs, solo));
             case VmAction.BorrowDisks(_, var holder) ->
                     ifRuns(state, right, runs -> ReplicaBorrowing.borrow(state, runs, holder));
+            case VmAction.GrowDisks(_, var disks) ->
+                    ifRuns(
+                            state,
+                            right,
+                            runs ->
+                                    runs.bond() instanceof ReplicaState.Alone
+                                            ? Turn.of(state, new ReplicaCommand.Grow(right, disks))
+                                            : Turn.of(state));
             case VmAction.SetMedia(_, var drives) ->
                     ifRuns(
                             state,

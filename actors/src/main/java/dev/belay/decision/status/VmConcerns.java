@@ -107,6 +107,8 @@ final class VmConcerns {
             case Running _ when vm.spec().isPinned() && vm.trouble().isEmpty() -> Urgency.NONE;
             case Running _ when vm.wantsSecond() && vm.pursuit().refusals().isEmpty() ->
                     vm.trouble().isPresent() ? Urgency.SOON : Urgency.NONE;
+            case Running _, Lockstep _ when vm.isGrowing() && vm.trouble().isEmpty() ->
+                    Urgency.NONE;
             case Running _, Lockstep _ -> Urgency.SOON;
         };
     }

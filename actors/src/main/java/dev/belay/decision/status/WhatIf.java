@@ -12,6 +12,7 @@ import dev.belay.decision.server.ServerLife;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.Fate.Outcome;
 import dev.belay.decision.vm.fit.OutOfReach;
+import dev.belay.decision.vm.fit.StartOrder;
 import dev.belay.decision.vm.life.Context;
 import dev.belay.decision.vm.life.VmLife;
 import dev.belay.decision.vm.state.Rights;
@@ -29,7 +30,9 @@ import dev.belay.decision.vm.words.Explanation;
 import dev.belay.model.Incarnation;
 import dev.belay.model.Level;
 import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -214,6 +217,12 @@ public final class WhatIf {
         for (var news : told.getOrDefault(name, List.of())) {
             next = decided(next, news);
         }
+        boolean waits =
+                next instanceof VmState.Waiting
+                        && !StartOrder.awaited(vm.vm().spec(), left).isEmpty();
+        if (waits) {
+            next = decided(next, new VmInput.Insist(vm.vm().epoch()));
+        }
         boolean boots = next instanceof Placing;
         next = goneOn(next);
         var on =
@@ -233,8 +242,16 @@ public final class WhatIf {
                 next instanceof Pairing pairing
                         ? Optional.of(pairing.candidate())
                         : Optional.empty(),
-                measured(outcome),
-                Explanation.of(next, left));
+                measured(outcome)
+                        .map(millis -> millis + (waits ? StartOrder.BOOT_TIME.toMillis() : 0)),
+                Explanation.of(next, left) + remarks(vm.vm().spec(), on, boots && waits));
+    }
+
+    private String remarks(VmSpec spec, Optional<ServerName> on, boolean waits) {
+        return (waits ? " It first waits for the VMs that start before it." : "")
+                + (on.filter(server -> left.rivals(spec, server) > 0).isPresent()
+                        ? " It shares that server with a VM that it should stay apart from, until you run belay spread."
+                        : "");
     }
 
     /** The VM's state once servers have done what they were told. */
@@ -249,12 +266,15 @@ public final class WhatIf {
                                     there.name(),
                                     there.incarnation(),
                                     placing.vm().epoch().next()));
-            left = left.with(there.withFree(there.freeMiB() - placing.vm().spec().memoryMiB()));
+            left =
+                    left.with(there.withFree(there.freeMiB() - placing.vm().spec().memoryMiB()))
+                            .withBooting(placing.vm().spec().name(), there.name());
         }
         if (next instanceof Starting starting) {
             next = decided(next, new VmInput.ReplicaStarted(starting.right(), "", List.of()));
         }
         if (next instanceof GoingSolo solo) {
+            left = left.withMoved(solo.winner().vm(), solo.winner().server());
             next = decided(next, new VmInput.SoloDone(solo.winner(), solo.loser(), List.of()));
         }
         // One that has just lost its second copy pauses before it looks for another.

@@ -22,6 +22,7 @@ import dev.belay.decision.server.ServerState.Live;
 import dev.belay.decision.server.ServerState.Reservation;
 import dev.belay.decision.server.ServerState.Server;
 import dev.belay.decision.status.ObservedNode.Standing;
+import dev.belay.decision.vm.fit.StartOrder;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Lockstep;
@@ -39,6 +40,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Three servers that vote, and VMs on them, as a node sees them. */
@@ -100,8 +102,17 @@ public final class Sights {
     public ObservedCluster seen() {
         var servers = List.of(ALPHA, BETA, GAMMA);
         return new ObservedCluster(
-                new ClusterView(servers.stream().map(this::view).toList(), disarming, List.of())
-                        .with(new Votes(servers, fenced)),
+                StartOrder.withRelated(
+                        new ClusterView(
+                                        servers.stream().map(this::view).toList(),
+                                        disarming,
+                                        List.of())
+                                .with(new Votes(servers, fenced)),
+                        vms,
+                        _ -> false,
+                        vms.stream()
+                                .flatMap(vm -> vm.vm().spec().after().stream())
+                                .collect(Collectors.toSet())),
                 vms,
                 servers.stream().map(this::node).toList(),
                 true,

@@ -10,7 +10,10 @@ import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
 import dev.belay.cli.common.Target;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
 import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -76,6 +79,42 @@ public final class AccountCommands {
             return target.run(session -> {
                 var answer = session.client().post("/users", rights.of(name));
                 session.print(answer, () -> invite(session, name, answer.body()));
+            });
+        }
+
+        @Command(
+                description =
+                        "Reset a user's password and end their sessions. Prints a new invitation.",
+                mixinStandardHelpOptions = true)
+        int reset(@Parameters(paramLabel = "<name>", description = "User name") String name) {
+            return target.run(session -> {
+                var answer =
+                        session.client()
+                                .change("POST", "/users/" + ApiPaths.encoded(name) + "/reset");
+                session.print(answer, () -> invite(session, name, answer.body()));
+            });
+        }
+
+        @Command(
+                description = {
+                    "Change your own password, and end your other sessions.",
+                    "Without a terminal, it reads the current and the new password from stdin, one per line."
+                },
+                mixinStandardHelpOptions = true)
+        int passwd() {
+            return target.run(session -> {
+                var lines =
+                        new BufferedReader(
+                                new InputStreamReader(System.in, StandardCharsets.UTF_8));
+                var body =
+                        ApiClient.MAPPER
+                                .createObjectNode()
+                                .put("password", LoginCommand.password(lines, "Current password: "))
+                                .put("newPassword", LoginCommand.newPassword(lines));
+                session.printLine(
+                        session.client()
+                                .send("PUT", "/session/password", ApiClient.Content.json(body)),
+                        () -> "Your password was changed.");
             });
         }
 

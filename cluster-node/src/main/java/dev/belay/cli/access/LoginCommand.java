@@ -197,12 +197,7 @@ public final class LoginCommand implements Callable<Integer> {
         } else {
             // Nodes of 0.2.0 refuse the fingerprint after the dot.
             body.put("invitation", word.replaceFirst("\\..*", ""));
-            var chosen = password(lines, "New password: ");
-            if (terminal().isPresent() && !chosen.equals(password(lines, "Confirm password: "))) {
-                throw new CliException(
-                        "The passwords do not match. Nothing was changed.", "Try again.");
-            }
-            body.put("password", chosen);
+            body.put("password", newPassword(lines));
         }
         body.put("from", machine());
         try (var client = client(node, certificate)) {
@@ -243,7 +238,16 @@ public final class LoginCommand implements Callable<Integer> {
         return Optional.ofNullable(System.console()).filter(Console::isTerminal);
     }
 
-    private static String password(BufferedReader lines, String prompt) throws IOException {
+    static String newPassword(BufferedReader lines) throws IOException {
+        var chosen = password(lines, "New password: ");
+        if (terminal().isPresent() && !chosen.equals(password(lines, "Confirm password: "))) {
+            throw new CliException(
+                    "The passwords do not match. Nothing was changed.", "Try again.");
+        }
+        return chosen;
+    }
+
+    static String password(BufferedReader lines, String prompt) throws IOException {
         var terminal = terminal();
         if (terminal.isEmpty()) {
             return written(lines);

@@ -14,13 +14,20 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 
 /** Verifies backups on this machine, with progress on stderr. */
-public record BackupCheck(PrintWriter err) {
+public record BackupCheck(PrintWriter err, Map<Path, Optional<String>> known) {
     private static final Duration QUIET = Duration.ofSeconds(2);
+
+    public BackupCheck(PrintWriter err) {
+        this(err, new HashMap<>());
+    }
 
     /** Fails unless the path is a directory that this user can read. */
     public static BackupDirectory open(Path folder) {
@@ -70,7 +77,8 @@ public record BackupCheck(PrintWriter err) {
                         err.println("Verifying %s: %d%%".formatted(backup.name(), percent));
                         err.flush();
                     }
-                });
+                },
+                known);
     }
 
     /** Names the newest backup of the same VM and cluster that passes verification. */

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.net.ConnectException;
 import java.net.URI;
@@ -248,13 +249,55 @@ public final class ApiClient implements AutoCloseable {
 
     public BufferedReader lines(String method, String path, Optional<Content> content)
             throws IOException, InterruptedException {
-        var response = send(method, path, content, ENDLESS, BodyHandlers.ofInputStream());
+        return lines(send(method, path, content, ENDLESS, BodyHandlers.ofInputStream()));
+    }
+
+    private static BufferedReader lines(HttpResponse<InputStream> response) throws IOException {
         if (response.statusCode() != 200) {
             try (var body = response.body()) {
                 check(response.statusCode(), body.readAllBytes());
             }
         }
         return new BufferedReader(new InputStreamReader(response.body(), StandardCharsets.UTF_8));
+    }
+
+    /** Starts long work that continues without this client. The answer is its task. */
+    public Answer startTask(String path) throws IOException, InterruptedException {
+        var request =
+                HttpRequest.newBuilder(
+                                request(
+                                        URI.create(url(responding(), path)),
+                                        "POST",
+                                        Optional.empty(),
+                                        ANSWER,
+                                        token),
+                                (_, _) -> true)
+                        .header("Prefer", "respond-async");
+        return good(answer(http.send(request.build(), BodyHandlers.ofString())));
+    }
+
+    /** Streams a request body of any size, and opens the answer; the caller closes it. */
+    public BufferedReader upload(String path, InputStream body, long length)
+            throws IOException, InterruptedException {
+        var request =
+                HttpRequest.newBuilder(
+                                request(
+                                        URI.create(url(responding(), path)),
+                                        "POST",
+                                        Optional.empty(),
+                                        ENDLESS,
+                                        token),
+                                (_, _) -> true)
+                        .header("Content-Type", "application/octet-stream")
+                        .POST(
+                                BodyPublishers.fromPublisher(
+                                        BodyPublishers.ofInputStream(() -> body), length));
+        return lines(http.send(request.build(), BodyHandlers.ofInputStream()));
+    }
+
+    private URI responding() throws InterruptedException {
+        get("/session");
+        return nodes.getFirst();
     }
 
     private <T> HttpResponse<T> send(

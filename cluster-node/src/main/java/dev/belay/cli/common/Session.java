@@ -4,6 +4,7 @@ import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
 import dev.belay.input.Progress;
 import java.io.BufferedReader;
+import java.io.Console;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Duration;
@@ -86,5 +87,30 @@ public record Session(ApiClient client, boolean json, PrintWriter out, PrintWrit
             }
         }
         return Optional.empty();
+    }
+
+    /** Like {@link #follow}, for an operation whose end must be seen. */
+    public Progress finish(BufferedReader lines, String name) throws IOException {
+        try (lines) {
+            return follow(lines, name, "WARNING: ", "")
+                    .orElseThrow(() ->
+                            new CliException(
+                                    "Lost the connection before the operation finished.",
+                                    "Check its state: belay tasks"));
+        }
+    }
+
+    /** Asks on the terminal, and fails unless the answer is yes. */
+    public void confirm(String question) {
+        var terminal = Optional.ofNullable(System.console()).filter(Console::isTerminal);
+        if (terminal.map(console -> console.readLine("%s [y/N] ", question))
+                .filter(answer -> answer.strip().matches("(?i)y|yes"))
+                .isEmpty()) {
+            throw new CliException(
+                    terminal.isEmpty()
+                            ? question + " Nothing was changed."
+                            : "Nothing was changed.",
+                    "To confirm without a prompt, add --yes.");
+        }
     }
 }

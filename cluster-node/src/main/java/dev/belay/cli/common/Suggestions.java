@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
 final class Suggestions extends PrintWriter {
     private static final Pattern COMMAND =
             Pattern.compile(
-                    "\\bbelay (vm|server|disarm|arm|events|update|user|token|status|what-if|drill|image|cluster|alert)\\b");
+                    "\\bbelay (vm|server|disarm|arm|events|update|user|token|status|what-if|drill|image|cluster|alert|tasks|spread)\\b");
 
     /** The part of a JSON answer that may suggest commands. All else is printed as it is. */
     private static final Pattern EXPLANATION =

@@ -1,12 +1,17 @@
 package dev.belay.cli.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.backup.Checksum;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
+import dev.belay.input.Progress;
+import java.io.FilterInputStream;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -34,29 +39,70 @@ public final class ImageCommand extends ApiCommand {
     int add(
             @Parameters(
                             paramLabel = "<file>",
-                            description = "Path of the file on the queried server")
+                            description =
+                                    "Path of the file on the queried server, or an HTTP or HTTPS URL for that server to download")
                     String file,
+            @Option(
+                            names = "--upload",
+                            description = "The file is on this machine, not on the server")
+                    boolean upload,
             @Option(
                             names = "--as",
                             paramLabel = "<name>",
                             description =
                                     "Image name. Default: the file name without its extension")
                     Optional<String> name) {
-        var path = Path.of(file).toAbsolutePath().normalize();
+        boolean isUrl = file.matches("[a-z]+://.*");
+        var path =
+                Path.of(isUrl ? file.replaceFirst("[?#].*", "") : file)
+                        .toAbsolutePath()
+                        .normalize();
         var called = name.orElseGet(() -> proposal(path));
         return target.run(session -> {
-            var request = ApiPaths.image(called) + "?from=" + ApiPaths.encoded(path.toString());
+            var request =
+                    ApiPaths.image(called)
+                            + (isUrl
+                                    ? "?url=" + ApiPaths.encoded(file)
+                                    : "?from=" + ApiPaths.encoded(path.toString()));
             var done =
-                    session.follow("PUT", request, called, "WARNING: ", "Import failed: ")
-                            .orElseThrow(() ->
-                                    new CliException(
-                                            "Lost the connection to the server that was importing the image.",
-                                            "Check belay image list, and retry if the image is missing."));
+                    upload
+                            ? upload(session, path, called)
+                            : session.follow("PUT", request, called, "WARNING: ", "Import failed: ")
+                                    .orElseThrow(() ->
+                                            new CliException(
+                                                    "Lost the connection to the server that was importing the image.",
+                                                    "Check belay image list, and retry if the image is missing."));
             var result =
                     "%s was imported on server %s and will be replicated to the other servers. To check progress: belay image list"
                             .formatted(done.name(), done.server());
             session.println(session.json() ? done.text() : result);
         });
+    }
+
+    private static Progress upload(Session session, Path file, String name)
+            throws IOException, InterruptedException {
+        long length = file.toFile().length();
+        if (!Files.isReadable(file) || !Files.isRegularFile(file) || length == 0) {
+            throw new CliException(
+                    "%s is missing, empty or unreadable.".formatted(file),
+                    "With --upload, specify a file on this machine.");
+        }
+        var sent =
+                Checksum.percentOf(
+                        length,
+                        percent -> session.report("Uploading %s: %d%%".formatted(name, percent)));
+        try (var in =
+                new FilterInputStream(Files.newInputStream(file)) {
+                    @Override
+                    public int read(byte[] buffer, int offset, int most) throws IOException {
+                        int n = super.read(buffer, offset, most);
+                        sent.accept(Math.max(0, n));
+                        return n;
+                    }
+                }) {
+            return session.finish(
+                    session.client().upload(ApiPaths.image(name) + "/upload", in, length), name);
+        }
     }
 
     /** Without what tells the format, and what no name may have. */

@@ -9,12 +9,14 @@ import dev.belay.cli.cluster.ArmCommands;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Environment;
+import dev.belay.cli.common.LoadTable;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -306,5 +308,23 @@ public final class ServerCommand extends ApiCommand {
                         "WARNING: %s has no redundancy, because no other server can host its secondary or mirror right now."
                                 .formatted(vm.asText()))
                 .toList();
+    }
+
+    @Command(
+            description =
+                    "Show a server's CPU, memory, disk and network load, and its free disk space.",
+            mixinStandardHelpOptions = true)
+    int load(
+            @Parameters(paramLabel = "<name>", description = "Server name") String name,
+            @Mixin LoadTable table) {
+        return target.run(session -> table.print(session, ApiPaths.server(name)));
+    }
+
+    @Command(
+            description = "List the bridges that VMs can be attached to.",
+            mixinStandardHelpOptions = true)
+    int bridges() {
+        return target.run(
+                session -> session.printTable(session.client().get("/bridges"), "name", "servers"));
     }
 }

@@ -17,14 +17,29 @@ final class SpecFile {
             description = "VM specification. Use '-' for stdin")
     void option(String named) {
         file = named;
+        isFile = true;
     }
 
-    @Parameters(arity = "0..1", paramLabel = "<file>", description = "Same as --file")
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "<file>",
+            description = "Same as --file. With --memory, --disk or the like: the VM's name")
     void word(String named) {
         file = named;
     }
 
     String file = "";
+    private boolean isFile;
+
+    /** Returns the argument as the name of a VM that options describe. */
+    String name() {
+        if (isFile || file.matches(".*[./].*")) {
+            throw new CliException(
+                    "Options such as --memory cannot be combined with a file.",
+                    "Put them in the file, or specify a VM name instead.");
+        }
+        return file;
+    }
 
     static Content read(String file) throws IOException {
         // JSON is YAML too; only its errors are told better when it is read as JSON.

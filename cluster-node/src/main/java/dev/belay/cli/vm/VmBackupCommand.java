@@ -62,6 +62,12 @@ final class VmBackupCommand extends VmSubcommand {
     private boolean acceptMount;
 
     @Option(
+            names = "--full",
+            description =
+                    "Save all data and begin a new chain. Default: save only what changed since the previous backup")
+    private boolean full;
+
+    @Option(
             names = "--to",
             paramLabel = "<directory>",
             description =
@@ -129,6 +135,9 @@ final class VmBackupCommand extends VmSubcommand {
             return Optional.of(
                     "--series and --accept-mount apply to a single backup and cannot be used with --every");
         }
+        if (!every.isEmpty() && full) {
+            return Optional.of("--full applies to a single backup and cannot be used with --every");
+        }
         if (every.equals("never")) {
             return Optional.of("--to, --keep and --at cannot be used with --every never")
                     .filter(_ -> !to.isEmpty() || keep.isPresent() || at.isPresent());
@@ -186,7 +195,8 @@ final class VmBackupCommand extends VmSubcommand {
                         + ApiPaths.encoded(to)
                         + keep.map(number -> "&keep=" + number).orElse("")
                         + series.map(text -> "&series=" + ApiPaths.encoded(text)).orElse("")
-                        + (acceptMount ? "&acceptMount=true" : "");
+                        + (acceptMount ? "&acceptMount=true" : "")
+                        + (full ? "&full=true" : "");
         var warning = "WARNING: Backup of %s: ".formatted(name);
         var failure = "The backup failed and left no files behind: ";
         var done =

@@ -7,17 +7,27 @@ import java.io.PrintWriter;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Optional;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
 
 /** {@code belay vm backups}. */
 @Command(
         name = "backups",
-        description = "List backup schedules and their latest results.",
+        description =
+                "List backup schedules and their latest results, or one VM's backups and snapshots.",
         mixinStandardHelpOptions = true)
 final class VmBackupsCommand extends VmSubcommand {
 
+    @Parameters(arity = "0..1", paramLabel = "<name>", description = "VM name")
+    private Optional<String> name = Optional.empty();
+
     @Override
     public Integer call() {
+        if (name.isPresent()) {
+            return run(session -> SnapshotCommands.list(session, List.of(name.get()), false));
+        }
         return run(session -> {
             var answer = session.client().get("/backups");
             session.print(answer, () -> print(session.out(), answer.body()));

@@ -7,6 +7,7 @@ import dev.belay.cli.client.ApiPaths;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -17,9 +18,10 @@ import picocli.CommandLine.Spec;
 /** {@code belay vm change}. */
 @Command(
         name = "change",
+        aliases = "edit",
         description = {
             "Change a VM's settings, or replace its whole specification.",
-            "Changes that are visible to the guest require a stopped VM. Mirrored disks keep their data. If you remove one, its files are kept."
+            "With only a name, opens the specification in $EDITOR. Except for ISOs and larger mirrored disks, changes that are visible to the guest require a stopped VM. Mirrored disks keep their data. If you remove one, its files are kept."
         },
         mixinStandardHelpOptions = true)
 final class VmChangeCommand extends VmSubcommand {
@@ -66,9 +68,36 @@ final class VmChangeCommand extends VmSubcommand {
             description = "Add Microsoft's 2023 Secure Boot certificates at the next start")
     private boolean secureBoot2023;
 
+    @Option(
+            names = "--description",
+            paramLabel = "<text>",
+            description = "One line about the VM. '' removes it")
+    private Optional<String> description = Optional.empty();
+
+    @Option(
+            names = "--tags",
+            paramLabel = "<tags>",
+            description = "Comma-separated tags. '' removes all")
+    private Optional<String> tags = Optional.empty();
+
+    @Option(
+            names = "--after",
+            paramLabel = "<names>",
+            description = "Comma-separated VMs that start before this one. '' removes all")
+    private Optional<String> after = Optional.empty();
+
+    @Option(
+            names = "--apart",
+            paramLabel = "<group>",
+            description = "Anti-affinity group. '' removes it")
+    private Optional<String> apart = Optional.empty();
+
     @Override
     public Integer call() {
         var fields = fields();
+        if (name.isPresent() && file.isEmpty() && fields.isEmpty() && SpecEditor.hasTerminal()) {
+            return run(session -> SpecEditor.edit(session, name.get()));
+        }
         if (file.isPresent() == !fields.isEmpty() || (file.isEmpty() && name.isEmpty())) {
             throw new ParameterException(
                     spec.commandLine(),
@@ -88,6 +117,15 @@ final class VmChangeCommand extends VmSubcommand {
         memory.ifPresent(value -> fields.put("memoryMiB", value));
         cpus.ifPresent(value -> fields.put("cpus", value));
         priority.ifPresent(value -> fields.put("priority", value));
+        description.ifPresent(text -> fields.put("description", text));
+        apart.ifPresent(text -> fields.put("apart", text));
+        Map.of("tags", tags, "after", after)
+                .forEach((field, list) ->
+                        list.ifPresent(text ->
+                                Stream.of(text.split(","))
+                                        .map(String::strip)
+                                        .filter(word -> !word.isEmpty())
+                                        .forEach(fields.putArray(field)::add)));
         if (secureBoot2023) {
             fields.put("secureBoot2023", true);
         }

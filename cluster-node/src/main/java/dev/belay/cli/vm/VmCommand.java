@@ -9,6 +9,7 @@ import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
+import dev.belay.cli.common.LoadTable;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
 import java.util.List;
@@ -34,6 +35,10 @@ import picocli.CommandLine.TypeConversionException;
             VmBackupCommand.class,
             VmBackupsCommand.class,
             VmRestoreCommand.class,
+            SnapshotCommands.Snapshot.class,
+            SnapshotCommands.Snapshots.class,
+            SnapshotCommands.Revert.class,
+            SnapshotCommands.Clone.class,
             VmImportCommand.class,
             VmVerifyCommand.class,
             VmAddressesCommand.class,
@@ -98,7 +103,7 @@ public final class VmCommand extends ApiCommand {
 
     @Command(
             description = {
-                "Create and start a VM from a YAML or JSON specification.",
+                "Create and start a VM from a YAML or JSON specification, or from options: belay vm create web --memory 4G --iso debian --network br0",
                 "A file can define several VMs, as a list or separated by ---. Either all of them are created or none. The output of vm show --json is also accepted."
             },
             footer = {
@@ -118,6 +123,7 @@ public final class VmCommand extends ApiCommand {
             mixinStandardHelpOptions = true)
     int create(
             @ArgGroup(multiplicity = "1") SpecFile source,
+            @Mixin VmFlags flags,
             @Option(names = "--no-start", description = "Do not start the VM") boolean noStart,
             @Option(
                             names = "--with-old-disks",
@@ -148,7 +154,14 @@ public final class VmCommand extends ApiCommand {
                             + (ifMissing ? "&ifMissing=true" : "")
                             + (disks.equals("new") ? "" : "&disks=" + ApiPaths.encoded(disks))
                             + other.map(vm -> "&of=" + ApiPaths.encoded(vm)).orElse("");
-            var answer = session.client().send("POST", "/vms" + query, SpecFile.read(source.file));
+            var answer =
+                    session.client()
+                            .send(
+                                    "POST",
+                                    "/vms" + query,
+                                    flags.areGiven()
+                                            ? flags.specification(source.name())
+                                            : SpecFile.read(source.file));
             var vms =
                     answer.body().isArray()
                             ? answer.body().valueStream().toList()
@@ -184,7 +197,7 @@ public final class VmCommand extends ApiCommand {
                 answer);
     }
 
-    @Command(description = "List all VMs.", mixinStandardHelpOptions = true)
+    @Command(aliases = "ls", description = "List all VMs.", mixinStandardHelpOptions = true)
     int list() {
         return target.run(session -> {
             var answer = session.client().get("/vms");
@@ -200,6 +213,15 @@ public final class VmCommand extends ApiCommand {
                     answer,
                     () -> Table.printFields(session.out(), VmOutput.readable(answer.body())));
         });
+    }
+
+    @Command(
+            description = "Show a VM's CPU, memory, disk and network load.",
+            mixinStandardHelpOptions = true)
+    int load(
+            @Parameters(paramLabel = "<name>", description = NAME) String name,
+            @Mixin LoadTable table) {
+        return target.run(session -> table.print(session, ApiPaths.vm(name)));
     }
 
     @Command(description = "Start a VM.", mixinStandardHelpOptions = true)
@@ -287,6 +309,7 @@ public final class VmCommand extends ApiCommand {
     }
 
     @Command(
+            aliases = "migrate",
             description = {
                 "Live-migrate a VM to another server. Connections stay open.",
                 "A VM with mirrored disks drops its mirror first and gets a new one afterward."
@@ -359,6 +382,7 @@ public final class VmCommand extends ApiCommand {
     }
 
     @Command(
+            aliases = "rm",
             description = {
                 "Delete a stopped VM. Its disks are kept.",
                 "Use 'belay vm disks' to list or remove its mirrored disks, or 'belay vm create --with-old-disks' to reuse them."

@@ -265,15 +265,6 @@ final class VmRestoreCommand extends VmSubcommand {
 
         as.filter(name -> !name.equals(spec.path("name").asText()))
                 .ifPresent(name -> {
-                    if (spec.path("cloudInit") instanceof ObjectNode cloudInit
-                            && !cloudInit.hasNonNull("instance")) {
-                        // Otherwise cloud-init would set up a guest again that is full of data.
-                        cloudInit.put("instance", spec.path("name").asText());
-                    }
-                    spec.put("name", name);
-                    if (!keepMacs && !spec.path("uuid").asText("none").equals("none")) {
-                        spec.put("uuid", "auto");
-                    }
                     var config =
                             spec.at("/cloudInit/networkConfig").asText().toLowerCase(Locale.ROOT);
                     boolean isBound =
@@ -285,11 +276,7 @@ final class VmRestoreCommand extends VmSubcommand {
                                 .println(
                                         "WARNING: This guest's network may be bound to its old MAC address. If it has no network, restore it with --keep-macs, or with -f and a new cloudInit.instance.");
                     }
-                    for (var nic : spec.path("nics")) {
-                        if (!keepMacs && nic instanceof ObjectNode fields) {
-                            fields.remove("mac");
-                        }
-                    }
+                    BackupDirectory.rename(spec, name, keepMacs);
                 });
         return spec;
     }

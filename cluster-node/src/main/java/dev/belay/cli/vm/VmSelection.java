@@ -1,8 +1,10 @@
 package dev.belay.cli.vm;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient.Answer;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -61,16 +63,27 @@ final class VmSelection {
         if (!all) {
             return names;
         }
-        var there =
-                session.client()
-                        .get("/vms")
-                        .body()
-                        .valueStream()
-                        .map(vm -> vm.path("name").asText())
-                        .toList();
+        var there = inStartOrder(session.client().get("/vms").body());
         if (there.isEmpty()) {
             session.err().println("There are no VMs.");
         }
         return there;
+    }
+
+    /** A VM waits only for those that were started before it. */
+    private static List<String> inStartOrder(JsonNode vms) {
+        var after = new LinkedHashMap<String, JsonNode>();
+        vms.forEach(vm -> after.put(vm.path("name").asText(), vm.path("after")));
+        var ordered = new ArrayList<String>();
+        List.copyOf(after.keySet()).forEach(vm -> visit(vm, after, ordered));
+        return ordered;
+    }
+
+    private static void visit(String vm, Map<String, JsonNode> unvisited, List<String> ordered) {
+        var before = unvisited.remove(vm);
+        if (before != null) {
+            before.forEach(other -> visit(other.asText(), unvisited, ordered));
+            ordered.add(vm);
+        }
     }
 }

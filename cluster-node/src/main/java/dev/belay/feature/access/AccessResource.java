@@ -99,6 +99,7 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
         routes.on("listTokens", this::tokens);
         routes.on("addUser", this::addUser);
         routes.on("issueToken", this::issueToken);
+        routes.onNamed("resetPassword", this::resetPassword);
         routes.onNamed("removeUser", this::removeUser);
         routes.onNamed("removeToken", this::removeToken);
     }
@@ -133,6 +134,27 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                                         wish.name(),
                                         wish.may().role(),
                                         wish.may().vms(),
+                                        word + fingerprint(),
+                                        ownApi(),
+                                        Instant.now().plus(AccessLife.INVITATION_LASTS))));
+    }
+
+    private CompletionStage<HttpResponse> resetPassword(String name, HttpRequest request) {
+        Query.of(request);
+        var word = Secrets.invitation();
+        return carry(
+                        Caller.of(request),
+                        "reset the password of " + Fields.shown(name),
+                        "/api/v1/users",
+                        new AccessInput.ResetPassword(name, Secrets.ofInvitation(word)))
+                .thenApply(accounts -> accounts.user(name).orElseThrow().may())
+                .thenApply(may ->
+                        Answers.json(
+                                200,
+                                new InvitationView(
+                                        name,
+                                        may.role(),
+                                        may.vms(),
                                         word + fingerprint(),
                                         ownApi(),
                                         Instant.now().plus(AccessLife.INVITATION_LASTS))));

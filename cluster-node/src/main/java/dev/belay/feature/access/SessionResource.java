@@ -19,6 +19,7 @@ import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.input.Fields;
+import dev.belay.model.Fault;
 import java.time.Clock;
 import java.time.Instant;
 import java.util.List;
@@ -102,6 +103,7 @@ public final class SessionResource implements Resource {
     public void register(RouteTable routes) {
         routes.on("showSession", this::show);
         routes.on("openSession", this::open);
+        routes.on("changePassword", this::changePassword);
         routes.on("closeSession", this::close);
     }
 
@@ -189,6 +191,68 @@ public final class SessionResource implements Resource {
 
     private CompletionStage<Accounts> logIn(Attempt attempt, String address, String word) {
         var name = attempt.name().orElseThrow();
+        return checked(name, address, attempt.password())
+                .thenCompose(kept -> carry(name, address, logIn(name, kept, attempt, word)));
+    }
+
+    private record Change(String password, String newPassword) {}
+
+    private CompletionStage<HttpResponse> changePassword(HttpRequest request) {
+        Query.of(request);
+        var change =
+                RequestBody.read(
+                        (HttpEntity.Strict) request.entity(),
+                        "password and newPassword",
+                        fields -> {
+                            var form =
+                                    "a password of at least %d characters"
+                                            .formatted(Passwords.SHORTEST);
+                            return new Change(
+                                    fields.required(
+                                            "password",
+                                            fields.text("password", Passwords.LONGEST),
+                                            "your current password"),
+                                    fields.required(
+                                            "newPassword",
+                                            fields.text("newPassword", Passwords.LONGEST),
+                                            form));
+                        });
+        if (change.newPassword().length() < Passwords.SHORTEST) {
+            throw RequestBody.invalid(
+                    Code.INVALID_BODY,
+                    List.of(
+                            new Fault(
+                                    "newPassword",
+                                    "must be at least %d characters long"
+                                            .formatted(Passwords.SHORTEST))));
+        }
+        var caller = Caller.of(request);
+        if (store.accounts().user(caller.name()).isEmpty()) {
+            throw new ProblemException(
+                    Code.CONFLICT,
+                    "You are not logged in as a user, so you have no password. Nothing was changed.",
+                    "Log in first. An admin can reset a password: belay user reset <name>");
+        }
+        var address = Authenticator.from(request);
+        var word =
+                Secrets.secret(
+                        Gate.word(Authenticator.authorization(request))
+                                .or(() -> of(request))
+                                .orElse(""));
+        return checked(caller.name(), address, change.password())
+                .thenCompose(old ->
+                        Passwords.hashed(change.newPassword())
+                                .thenCompose(hash ->
+                                        carry(
+                                                caller.name(),
+                                                address,
+                                                new AccessInput.ChangePassword(
+                                                        caller.name(), old, hash, word))))
+                .thenApply(_ -> Answers.json(200, view(caller)));
+    }
+
+    /** Returns the stored hash if the password is right. */
+    private CompletionStage<Secret> checked(String name, String address, String password) {
         guesses.begin(name, address)
                 .ifPresent(wait -> {
                     throw new ProblemException(
@@ -198,8 +262,8 @@ public final class SessionResource implements Resource {
                 });
         var user = store.accounts().user(name);
         var kept = user.flatMap(User::password);
-        return compared(name, address, attempt, kept)
-                .thenCompose(isRight -> {
+        return compared(name, address, password, kept)
+                .thenApply(isRight -> {
                     if (!isRight) {
                         guesses.wrong(name, user.isPresent(), address);
                         throw new ProblemException(
@@ -208,14 +272,14 @@ public final class SessionResource implements Resource {
                                 "Try again. If you have not set a password yet, choose \"Use an invitation code\" in the web console. An admin can look up user names: belay user list.");
                     }
                     guesses.right(name, address);
-                    return carry(name, address, logIn(name, kept.orElseThrow(), attempt, word));
+                    return kept.orElseThrow();
                 });
     }
 
     private CompletionStage<Boolean> compared(
-            String name, String address, Attempt attempt, Optional<Secret> kept) {
+            String name, String address, String password, Optional<Secret> kept) {
         try {
-            return Passwords.isRight(attempt.password(), kept);
+            return Passwords.isRight(password, kept);
         } catch (ProblemException e) {
             guesses.withdraw(name, address);
             throw e;

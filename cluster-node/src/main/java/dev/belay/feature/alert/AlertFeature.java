@@ -71,7 +71,16 @@ public final class AlertFeature {
                                         .orElse(""),
                                 !alerts.undelivered().isEmpty(),
                                 Stream.concat(
-                                                alerts.problems().stream(),
+                                                Stream.concat(
+                                                        alerts.problems().stream(),
+                                                        node
+                                                                .hypervisor()
+                                                                .flatMap(server ->
+                                                                        server.load()
+                                                                                .lowDiskSpace(
+                                                                                        self
+                                                                                                .name()))
+                                                                .stream()),
                                                 validity
                                                         .flatMap(period ->
                                                                 period.ofCertificate(

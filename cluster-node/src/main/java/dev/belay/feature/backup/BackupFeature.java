@@ -1,12 +1,18 @@
 package dev.belay.feature.backup;
 
+import dev.belay.cluster.BackupHistory;
+import dev.belay.entity.Reply;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
+import dev.belay.http.Tasks;
 import dev.belay.os.PeriodicTask;
+import dev.belay.server.GuestStreams;
 import java.time.Clock;
 import java.util.List;
+import java.util.Optional;
+import org.apache.pekko.NotUsed;
 
 /** Wires up manual and scheduled backups. */
 public final class BackupFeature {
@@ -24,16 +30,39 @@ public final class BackupFeature {
                 new DailyBackups(
                         node.reader(),
                         node.entities(),
-                        starter,
+                        tracked(starter, node.tasks()),
                         node.journal()::isLeader,
                         node.system(),
                         Clock.systemUTC());
         return new Feature(
-                api -> resources(api, starter),
+                api -> resources(api, starter, node.model().backupHistory()),
                 new PeriodicTask("daily-backups", "run scheduled backups", daily::look));
     }
 
-    public static List<Resource> resources(ApiContext api, Backups backups) {
-        return List.of(new BackupResource(api, backups), new BackupPlanResource(api));
+    private static Backups tracked(Backups backups, Tasks tasks) {
+        return (vm, order, options) ->
+                backups.start(vm, order, options)
+                        .thenApply(begun -> {
+                            var name = vm.vm().spec().name();
+                            return begun instanceof Reply.Done<GuestStreams>(var lines)
+                                    ? new Reply.Done<>(
+                                            new GuestStreams(
+                                                    tasks.track(
+                                                                    "Scheduled backup of " + name,
+                                                                    Optional.of(name),
+                                                                    lines.fromGuest())
+                                                            .mapMaterializedValue(
+                                                                    _ -> NotUsed.getInstance()),
+                                                    lines.toGuest()))
+                                    : begun;
+                        });
+    }
+
+    public static List<Resource> resources(ApiContext api, Backups backups, BackupHistory history) {
+        var starting = new BackupResource(api, backups);
+        return List.of(
+                starting,
+                new BackupPlanResource(api),
+                new SnapshotResource(api, starting, new BackupCatalog(api, history)));
     }
 }

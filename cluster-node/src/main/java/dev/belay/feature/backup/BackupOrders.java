@@ -13,6 +13,7 @@ import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Names a backup, and writes down how to make the VM again. */
 final class BackupOrders {
@@ -36,9 +37,13 @@ final class BackupOrders {
      * Returns the directories with files that a VM needs, such as a restored one that has not
      * started yet.
      */
-    private static Set<String> needed(ClusterReader reader) {
+    static Set<String> needed(ClusterReader reader) {
         return reader.vms().stream()
-                .flatMap(vm -> vm.vm().past().withoutSpentImages(vm.vm().spec()).files())
+                .flatMap(vm ->
+                        Stream.concat(
+                                vm.vm().past().withoutSpentImages(vm.vm().spec()).files(),
+                                vm.vm().wish().revert().stream()
+                                        .flatMap(revert -> revert.spec().files())))
                 .map(path -> String.valueOf(Path.of(path).getParent()))
                 .collect(Collectors.toSet());
     }

@@ -3,7 +3,6 @@ package dev.belay.feature.backup;
 import dev.belay.admin.ClusterReader;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.feature.vm.VmResource;
-import dev.belay.http.Answers;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
@@ -12,9 +11,13 @@ import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
+import dev.belay.http.Tasks;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.VmName;
+import dev.belay.server.GuestStreams;
 import java.time.Instant;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
@@ -25,6 +28,7 @@ final class BackupResource implements Resource {
     static final int MOST_KEPT = 10_000;
 
     private final ClusterReader reader;
+    private final Tasks tasks;
     private final Backups backups;
     private final Carrier carrier;
 
@@ -32,6 +36,7 @@ final class BackupResource implements Resource {
 
     BackupResource(ApiContext api, Backups backups) {
         this.reader = api.reader();
+        this.tasks = api.tasks();
         this.backups = backups;
         this.carrier = new Carrier(api.limits().patience().plus(FileSystemFreeze.ON_REQUEST));
 
@@ -44,7 +49,7 @@ final class BackupResource implements Resource {
     }
 
     private CompletionStage<HttpResponse> begin(String name, HttpRequest request) {
-        var query = Query.of(request, "to", "keep", "series", "acceptMount");
+        var query = Query.of(request, "to", "keep", "series", "acceptMount", "full");
         mustBeForAllVms(Caller.of(request));
         int keep = (int) query.number("keep", 1, MOST_KEPT).orElse(0);
         var to =
@@ -55,8 +60,20 @@ final class BackupResource implements Resource {
                                         Code.INVALID_PARAMETER,
                                         "Parameter 'to' must be the absolute path of a directory on the VM's servers.",
                                         "For example: --to /backup, or ?to=/backup in the API."));
-        var options = new BackupOptions(series(query), query.flag("acceptMount", false));
+        var options =
+                new BackupOptions(
+                        series(query),
+                        query.flag("acceptMount", false),
+                        query.flag("full", false),
+                        Optional.empty());
         var vm = VmResource.name(name);
+        return start(vm, to, keep, options)
+                .thenApply(lines ->
+                        tasks.answer(request, "Back up " + vm, Optional.of(vm), lines.listening()));
+    }
+
+    /** Completes when the backup's point in time is fixed. */
+    CompletionStage<GuestStreams> start(VmName vm, String to, int keep, BackupOptions options) {
         return vms.apply(vm)
                 .thenCompose(there ->
                         carrier.within(
@@ -70,16 +87,16 @@ final class BackupResource implements Resource {
                                 begun,
                                 Carrier.conflict(
                                         " No backup was created.",
-                                        "For the requirements, see docs/backup.md.")))
-                .thenApply(Answers::progress);
+                                        "For the requirements, see docs/backup.md.")));
     }
 
     private static String series(Query query) {
         var series = query.text("series").orElse(BackupOptions.MANUAL.series());
-        if (!series.matches("[a-z0-9-]{1,40}") || series.equals(BackupOptions.DAILY.series())) {
+        if (!series.matches("[a-z0-9-]{1,40}")
+                || Set.of(BackupOptions.DAILY.series(), BackupOptions.SNAPSHOTS).contains(series)) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
-                    "Invalid series name '%s': use 1 to 40 characters (a-z, 0-9 or '-'). The name 'daily' is reserved for scheduled backups."
+                    "Invalid series name '%s': use 1 to 40 characters (a-z, 0-9 or '-'). The name 'daily' is reserved for scheduled backups, and 'snapshot' for snapshots."
                             .formatted(Query.shown(series)),
                     "Use a name like 'weekly'.");
         }

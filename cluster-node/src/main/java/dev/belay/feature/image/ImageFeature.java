@@ -6,6 +6,7 @@ import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
 import dev.belay.os.PeriodicTask;
 import java.util.List;
+import java.util.Optional;
 
 /** Wires up cluster images. */
 public final class ImageFeature {
@@ -15,18 +16,29 @@ public final class ImageFeature {
     private ImageFeature() {}
 
     public static Feature of(NodeContext node) {
+        var transfers =
+                node.hypervisor()
+                        .map(_ ->
+                                new ImageTransfer(
+                                        node.settings().disksDir().resolve("uploads"),
+                                        directory -> directory.toFile().getUsableSpace()));
         return new Feature(
-                api -> resources(api, new ImageImport(node)),
+                api -> resources(api, new ImageImport(node), transfers),
                 node.hypervisor().stream()
-                        .map(server ->
+                        .map(server -> new ImageSync(node, server.images()))
+                        .map(sync ->
                                 new PeriodicTask(
                                         "images",
                                         "sync images",
-                                        new ImageSync(node, server.images())::look))
+                                        () -> {
+                                            transfers.ifPresent(ImageTransfer::sweep);
+                                            sync.look();
+                                        }))
                         .toList());
     }
 
-    public static List<Resource> resources(ApiContext api, ImageResource.Importer importer) {
-        return List.of(new ImageResource(api, importer));
+    public static List<Resource> resources(
+            ApiContext api, ImageResource.Importer importer, Optional<ImageTransfer> transfers) {
+        return List.of(new ImageResource(api, importer, transfers));
     }
 }

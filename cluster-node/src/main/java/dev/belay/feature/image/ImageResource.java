@@ -10,6 +10,7 @@ import dev.belay.http.Answers;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
+import dev.belay.http.HttpApi;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
@@ -33,7 +34,8 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /images}: what disks begin as and CD drives have, the same on all servers. */
-public record ImageResource(ApiContext api, Importer importer) implements Resource {
+public record ImageResource(ApiContext api, Importer importer, Optional<ImageTransfer> transfers)
+        implements Resource {
     private static final String PATH = "/api/v1/images";
     private static final String EXISTING = "List images: belay image list, or GET " + PATH;
 
@@ -71,6 +73,7 @@ public record ImageResource(ApiContext api, Importer importer) implements Resour
     public void register(RouteTable routes) {
         routes.on("listImages", this::list);
         routes.onNamed("addImage", this::add);
+        routes.onNamed(HttpApi.UPLOAD, this::upload);
         routes.onNamed("removeImage", this::remove);
     }
 
@@ -115,15 +118,67 @@ public record ImageResource(ApiContext api, Importer importer) implements Resour
     }
 
     private CompletionStage<HttpResponse> add(String name, HttpRequest request) {
+        var query = Query.of(request, "from", "url");
+        if (query.text("url").isPresent()) {
+            return download(name, query, request);
+        }
         var file =
-                Query.of(request, "from")
-                        .text("from")
+                query.text("from")
                         .filter(path -> path.startsWith("/"))
                         .orElseThrow(() ->
                                 new ProblemException(
                                         Code.INVALID_PARAMETER,
                                         "Parameter 'from' must be the absolute path of a file on the server that receives the request. Nothing was changed.",
                                         "For example: ?from=/srv/debian.qcow2"));
+        var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
+        return refuseName(name)
+                .thenCompose(_ -> api.carrier().within(importer.add(name, file, by)))
+                .thenApply(begun ->
+                        Carrier.done(
+                                begun,
+                                Carrier.conflict(
+                                        " Nothing was changed.", "Fix the problem and try again.")))
+                .thenApply(lines ->
+                        api.tasks()
+                                .answer(
+                                        request,
+                                        "Add image " + name,
+                                        Optional.empty(),
+                                        lines.listening()));
+    }
+
+    private CompletionStage<HttpResponse> download(String name, Query query, HttpRequest request) {
+        var url =
+                query.text("url")
+                        .flatMap(ImageTransfer::webAddress)
+                        .filter(_ -> query.text("from").isEmpty())
+                        .orElseThrow(() ->
+                                new ProblemException(
+                                        Code.INVALID_PARAMETER,
+                                        "Parameter 'url' must be an HTTP or HTTPS address without credentials, and cannot be combined with 'from'. Nothing was changed.",
+                                        "Download other addresses yourself, and upload the file."));
+        var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
+        return refuseName(name)
+                .thenApply(_ ->
+                        api.tasks()
+                                .answer(
+                                        request,
+                                        "Download image " + name,
+                                        Optional.empty(),
+                                        new RemoteImages(importer, transfers)
+                                                .download(name, url, by)));
+    }
+
+    private CompletionStage<HttpResponse> upload(String name, HttpRequest request) {
+        Query.of(request);
+        var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
+        return refuseName(name)
+                .thenCompose(_ -> new RemoteImages(importer, transfers).upload(name, request, by))
+                .thenApply(lines ->
+                        api.tasks().answer(request, "Add image " + name, Optional.empty(), lines));
+    }
+
+    private CompletionStage<Boolean> refuseName(String name) {
         if (!ClusterImage.NAME.matcher(name).matches()) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
@@ -131,15 +186,7 @@ public record ImageResource(ApiContext api, Importer importer) implements Resour
                             .formatted(Query.shown(name)),
                     "Choose another name: belay image add <file> --as <name>");
         }
-        var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
-        return refuseIfThere(name)
-                .thenCompose(_ -> api.carrier().within(importer.add(name, file, by)))
-                .thenApply(begun ->
-                        Carrier.done(
-                                begun,
-                                Carrier.conflict(
-                                        " Nothing was changed.", "Fix the problem and try again.")))
-                .thenApply(Answers::progress);
+        return refuseIfThere(name);
     }
 
     /** An image that no server has any more can be brought back, with the same bytes. */

@@ -77,8 +77,18 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
         return plan.thenCompose(read ->
                 check(read, creator, files.server())
                         .thenApply(_ ->
-                                Answers.progress(
-                                        GuestStreams.here(ImportJob.start(read, files, creator)))));
+                                api.tasks()
+                                        .answer(
+                                                request,
+                                                "Import "
+                                                        + Fields.shown(
+                                                                String.valueOf(
+                                                                        wish.path().getFileName())),
+                                                Optional.empty(),
+                                                GuestStreams.here(
+                                                                ImportJob.start(
+                                                                        read, files, creator))
+                                                        .listening())));
     }
 
     private CompletionStage<?> check(ImportPlan plan, VmCreator creator, ServerName self) {

@@ -27,7 +27,11 @@ public final class ServerFeature {
      */
     public static List<Resource> resources(
             ApiContext api, Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmission) {
-        return List.of(new ServerResource(api, readmission), new DisarmResource(api));
+        return List.of(
+                new ServerResource(api, readmission),
+                new DisarmResource(api),
+                new SpreadResource(api),
+                new BridgeResource(api));
     }
 
     private static CompletionStage<Reply<NodeInfo>> readmit(NodeContext node, ServerName name) {

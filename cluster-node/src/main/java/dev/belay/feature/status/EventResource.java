@@ -59,10 +59,15 @@ final class EventResource extends AllDirectives implements Resource {
     }
 
     private CompletionStage<HttpResponse> page(HttpRequest request) {
-        var query = Query.of(request, "from", "max", "name", "by");
+        var query = Query.of(request, "from", "max", "name", "by", "latest");
         var about = about(query, Caller.of(request));
-        var from = query.number("from", 1, Long.MAX_VALUE - 1).orElse(1);
         var max = (int) query.number("max", 1, MOST).orElse(USUAL);
+        var from =
+                query.number("from", 1, Long.MAX_VALUE - 1)
+                        .orElse(
+                                query.flag("latest", false)
+                                        ? Math.max(1, feed.newestOffset() - max + 1)
+                                        : 1);
         return feed.read(from, max)
                 .toCompletableFuture()
                 .copy()

@@ -17,6 +17,7 @@ import dev.belay.http.Query;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.model.VmName;
+import dev.belay.replica.LoadSample;
 import dev.belay.replica.LockstepFigures;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.model.snapshots.ClassicHistogramBuckets;
@@ -68,7 +69,8 @@ public record MetricsResource(ApiContext api, Local local) implements Resource {
     public record Local(
             Supplier<List<LockstepFigures>> lockstep,
             Supplier<Optional<DurationTally.Counted>> leaseRenewals,
-            Supplier<DurationTally.Counted> journalAppends) {}
+            Supplier<DurationTally.Counted> journalAppends,
+            Supplier<Map<Optional<VmName>, LoadSample>> load) {}
 
     @Override
     public void register(RouteTable routes) {
@@ -85,6 +87,7 @@ public record MetricsResource(ApiContext api, Local local) implements Resource {
                                         .filter(pair -> caller.mayAskFor(pair.vm()))
                                         .toList()));
         all.add(components());
+        all.addAll(load(caller));
         local.leaseRenewals()
                 .get()
                 .ifPresent(renewals ->
@@ -161,6 +164,99 @@ public record MetricsResource(ApiContext api, Local local) implements Resource {
                 all.stream()
                         .map(one ->
                                 value(value.applyAsDouble(one), label, of.apply(one).toString())));
+    }
+
+    private List<MetricSnapshot> load(Caller caller) {
+        var latest = local.load().get();
+        var vms =
+                latest.entrySet().stream()
+                        .flatMap(one ->
+                                one
+                                        .getKey()
+                                        .filter(caller::mayAskFor)
+                                        .map(vm -> Map.entry(vm.value(), one.getValue()))
+                                        .stream())
+                        .toList();
+        var server =
+                Stream.ofNullable(latest.get(Optional.<VmName>empty()))
+                        .map(sample -> Map.entry(api.reader().readiness().node().value(), sample))
+                        .toList();
+        var all = new ArrayList<MetricSnapshot>();
+        Map.of("vm", vms, "server", server)
+                .forEach((label, samples) -> {
+                    all.add(
+                            load(
+                                    label,
+                                    samples,
+                                    "cpu_ratio",
+                                    "Share of all its CPUs that is busy.",
+                                    one -> one.cpuPercent() / 100));
+                    all.add(
+                            load(
+                                    label,
+                                    samples,
+                                    "memory_used_bytes",
+                                    "Memory in use on a server, or resident for a VM.",
+                                    LoadSample::memoryBytes));
+                    all.add(
+                            load(
+                                    label,
+                                    samples,
+                                    "disk_read_bytes_per_second",
+                                    "Rate of disk reads.",
+                                    LoadSample::diskReadBytes));
+                    all.add(
+                            load(
+                                    label,
+                                    samples,
+                                    "disk_write_bytes_per_second",
+                                    "Rate of disk writes.",
+                                    LoadSample::diskWriteBytes));
+                    all.add(
+                            load(
+                                    label,
+                                    samples,
+                                    "network_in_bytes_per_second",
+                                    "Rate of received traffic.",
+                                    LoadSample::networkInBytes));
+                    all.add(
+                            load(
+                                    label,
+                                    samples,
+                                    "network_out_bytes_per_second",
+                                    "Rate of sent traffic.",
+                                    LoadSample::networkOutBytes));
+                });
+        all.add(
+                load(
+                        "server",
+                        server,
+                        "disk_free_bytes",
+                        "Free space in the disk directory.",
+                        LoadSample::diskFreeBytes));
+        all.add(
+                load(
+                        "server",
+                        server,
+                        "disk_size_bytes",
+                        "Capacity of the disk directory.",
+                        LoadSample::diskTotalBytes));
+        return all;
+    }
+
+    private static MetricSnapshot load(
+            String label,
+            List<Map.Entry<String, LoadSample>> samples,
+            String name,
+            String help,
+            ToDoubleFunction<LoadSample> value) {
+        return ofEach(
+                "belay_%s_%s".formatted(label, name),
+                help,
+                samples,
+                label,
+                Map.Entry::getKey,
+                one -> value.applyAsDouble(one.getValue()));
     }
 
     /** How the parts of this server are. */

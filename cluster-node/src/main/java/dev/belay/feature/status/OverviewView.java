@@ -58,7 +58,8 @@ public record OverviewView(
             Optional<ServerName> primary,
             Optional<ServerName> secondary,
             boolean lockstep,
-            Optional<Integer> percent) {
+            Optional<Integer> percent,
+            List<String> tags) {
         static VmLine of(Present state, Condition condition) {
             var spec = state.vm().spec();
             return new VmLine(
@@ -73,7 +74,8 @@ public record OverviewView(
                     state instanceof dev.belay.decision.vm.state.VmState.Lockstep,
                     state instanceof Copying copying
                             ? Optional.of(copying.percent())
-                            : Optional.empty());
+                            : Optional.empty(),
+                    spec.tags());
         }
     }
 

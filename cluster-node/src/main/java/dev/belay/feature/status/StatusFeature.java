@@ -6,8 +6,11 @@ import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
+import dev.belay.os.PeriodicTask;
+import dev.belay.replica.LoadHistory;
 import dev.belay.replica.ServerLook;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /** Wires up the routes for status, events, metrics and health. */
@@ -22,8 +25,22 @@ public final class StatusFeature {
                 new MetricsResource.Local(
                         () -> node.hypervisor().map(ServerLook::lockstep).orElse(List.of()),
                         () -> lease.map(LeaseKeeper::renewals),
-                        node.journal()::appends);
-        return new Feature(api -> resources(api, feed, local));
+                        node.journal()::appends,
+                        () ->
+                                node.hypervisor()
+                                        .map(server -> server.load().latest())
+                                        .orElse(Map.of()));
+        return new Feature(
+                api -> resources(api, feed, local),
+                node.hypervisor().stream()
+                        .map(server ->
+                                new PeriodicTask(
+                                        "load",
+                                        "measure the load",
+                                        LoadHistory.INTERVAL,
+                                        () -> LoadHistory.INTERVAL,
+                                        server::sampleLoad))
+                        .toList());
     }
 
     public static List<Resource> resources(
@@ -33,6 +50,8 @@ public final class StatusFeature {
                 new ChangesResource(api),
                 new EventResource(feed, api.limits()),
                 new HealthResource(api),
+                new LoadResource(api),
+                new TaskResource(api),
                 new MetricsResource(api, local));
     }
 }

@@ -79,7 +79,9 @@ public record DiskFileView(
                     case VmState.Absent absent -> absent.remains();
                     case Present present -> present.vm().past().kept();
                 },
-                "Orphaned by deleted VM '%s'");
+                state instanceof Present
+                        ? "Left by a revert, restore or deleted VM '%s'"
+                        : "Orphaned by deleted VM '%s'");
     }
 
     /**

@@ -8,12 +8,15 @@ import dev.belay.input.Fields;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Fault;
 import dev.belay.model.Firmware;
+import dev.belay.model.Placement;
 import dev.belay.model.VmSpec;
+import dev.belay.spec.LabelReader;
 import dev.belay.spec.SpecReader;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 
@@ -27,12 +30,15 @@ record SpecPatch(
         Optional<Integer> memoryMiB,
         Optional<Integer> priority,
         Map<String, Integer> disks,
-        Optional<Boolean> secureBoot2023) {
+        Optional<Boolean> secureBoot2023,
+        UnaryOperator<VmSpec> labels) {
     private record Size(String disk, int sizeMiB) {}
 
     static SpecPatch read(HttpEntity.Strict body) {
         return RequestBody.read(
-                body, "cpus, memoryMiB, priority or disks (name and sizeMiB)", SpecPatch::read);
+                body,
+                "cpus, memoryMiB, priority, description, tags, after, apart or disks (name and sizeMiB)",
+                SpecPatch::read);
     }
 
     private static SpecPatch read(Fields fields) {
@@ -53,7 +59,28 @@ record SpecPatch(
                         .filter(_ -> fields.has("memoryMiB")),
                 number(fields, "priority", 0, 1000),
                 sizes,
-                fields.flag("secureBoot2023"));
+                fields.flag("secureBoot2023"),
+                labels(fields));
+    }
+
+    private static UnaryOperator<VmSpec> labels(Fields fields) {
+        var description = LabelReader.description(fields);
+        var tags = LabelReader.tags(fields);
+        var after = LabelReader.after(fields);
+        var apart = LabelReader.apart(fields);
+        return spec -> {
+            var placement = spec.placement();
+            return spec.withDescription(
+                            fields.has("description") ? description : spec.description())
+                    .withTags(fields.has("tags") ? tags : spec.tags())
+                    .withAfter(fields.has("after") ? after : spec.after())
+                    .withPlacement(
+                            new Placement(
+                                    placement.only(),
+                                    placement.prefer(),
+                                    placement.avoid(),
+                                    fields.has("apart") ? apart : placement.apart()));
+        };
     }
 
     private static Optional<Integer> number(Fields fields, String name, int least, int most) {
@@ -77,7 +104,8 @@ record SpecPatch(
                     Problem.Code.INVALID_BODY,
                     List.of(new Fault("secureBoot2023", "requires firmware: uefi-secure")));
         }
-        return spec.withSecureBoot2023(secureBoot2023.orElse(spec.secureBoot2023()))
+        return labels.apply(spec)
+                .withSecureBoot2023(secureBoot2023.orElse(spec.secureBoot2023()))
                 .withCpus(cpus.orElse(spec.cpus()))
                 .withMemoryMiB(memoryMiB.orElse(spec.memoryMiB()))
                 .withDisks(spec.disks().stream().map(this::resized).toList())

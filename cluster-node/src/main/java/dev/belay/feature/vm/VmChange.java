@@ -1,6 +1,7 @@
 package dev.belay.feature.vm;
 
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.life.DiskGrowth;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -88,8 +89,12 @@ record VmChange(VmCreation creation) {
     CompletionStage<HttpResponse> of(Present vm, VmSpec requested) {
         var now = vm.vm().spec();
         var wish = new NewHardware(creation.reader()).forChange(requested, now);
+        if (!wish.after().equals(now.after())) {
+            creation.refuseCircularOrder(wish, List.of());
+        }
         return examined(vm.vm(), wish)
                 .thenCompose(make -> withMedia(vm, make))
+                .thenCompose(make -> withGrowth(vm, make))
                 .thenCompose(make ->
                         creation.requests()
                                 .carry(
@@ -103,6 +108,14 @@ record VmChange(VmCreation creation) {
                                                                 state,
                                                                 creation.reader().view())
                                                         .withWarnings(make.warnings()))));
+    }
+
+    private CompletionStage<VmCreation.Make> withGrowth(Present vm, VmCreation.Make make) {
+        return Rights.right(vm).isPresent() && DiskGrowth.grows(vm.vm().spec(), make.spec())
+                ? new DiskPreflight(creation)
+                        .growth(vm.vm(), withoutSpentImages(vm.vm(), make.spec()))
+                        .thenApply(_ -> make)
+                : CompletableFuture.completedFuture(make);
     }
 
     /** A medium is put in at once, so the server that runs the VM has to have it. */

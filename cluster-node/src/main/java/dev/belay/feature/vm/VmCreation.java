@@ -5,6 +5,7 @@ import dev.belay.admin.EntityRequests;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.fit.ResourceConflicts;
 import dev.belay.decision.vm.fit.ResourceConflicts.Other;
+import dev.belay.decision.vm.fit.StartOrder;
 import dev.belay.decision.vm.life.VmLevels;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -16,6 +17,7 @@ import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
 import dev.belay.http.RequestBody;
+import dev.belay.model.Fault;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
@@ -256,6 +258,7 @@ record VmCreation(
     CompletionStage<Make> examine(VmSpec spec, VmSpec needed, List<VmSpec> together) {
         servers.refuseUnknownNames(spec);
         refuseIfItNeverCould(spec);
+        refuseCircularOrder(spec, together);
         var faults =
                 ResourceConflicts.faults(
                         spec,
@@ -272,6 +275,25 @@ record VmCreation(
                     servers.refuseIfNoneFits(spec, answers);
                     return new Make(
                             FileFormats.fix(spec, answers), warnings(spec, together, answers));
+                });
+    }
+
+    void refuseCircularOrder(VmSpec spec, List<VmSpec> together) {
+        var others =
+                Stream.concat(reader.vms().stream().map(vm -> vm.vm().spec()), together.stream());
+        StartOrder.cycle(spec, others)
+                .ifPresent(cycle -> {
+                    var names =
+                            cycle.stream()
+                                    .map(caller::shown)
+                                    .collect(Collectors.joining(" after "));
+                    throw RequestBody.invalid(
+                            Code.INVALID_SPEC,
+                            List.of(
+                                    new Fault(
+                                            "after",
+                                            "the start order would be circular: %s. Remove one of these"
+                                                    .formatted(names))));
                 });
     }
 

@@ -10,6 +10,7 @@ import dev.belay.entity.Reply;
 import dev.belay.http.ApiContext;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
@@ -157,5 +158,9 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                         door == GuestDoor.FILES
                                 ? vm.vm().spec().system().freezeTimeout()
                                 : Duration.ZERO);
+    }
+
+    CompletionStage<Map<ServerName, ServerDesk.StorageTold>> storage(VmName vm) {
+        return servers.askAll(replyTo -> new ServerDesk.AskStorage(vm, replyTo));
     }
 }

@@ -329,6 +329,7 @@ public final class VmResource {
                         "/api/v1/vms/" + vm,
                         repeat(request),
                         !(request instanceof VmInput.Delete
+                                || request instanceof VmInput.Revert
                                 || request instanceof VmInput.Switchover));
         return carrier.carry(
                 wish,
@@ -356,6 +357,7 @@ public final class VmResource {
                             case VmInput.Move(var to) -> isAtOrGoesTo(present, to);
                             case VmInput.Create _,
                                     VmInput.CreateWithDisks _,
+                                    VmInput.Revert _,
                                     VmInput.Delete _,
                                     VmInput.Switchover _ ->
                                     false;
@@ -405,6 +407,8 @@ public final class VmResource {
                     "Retrying is safe: setting the same protection level again has no effect";
             case VmInput.Move _ ->
                     "Retrying is safe: a VM that is already on the target server stays there";
+            case VmInput.Revert _ ->
+                    "Do not retry without checking: a second revert discards what the VM wrote since the first";
             case VmInput.Switchover _ ->
                     "Do not retry without checking: if the switchover succeeded, a retry switches the VM back";
             case VmInput.Delete _ ->

@@ -8,7 +8,6 @@ import dev.belay.model.ServerName;
 import dev.belay.os.Directories;
 import dev.belay.qemu.disk.ImportedDisks;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.network.TapNames;
 import dev.belay.qemu.network.Taps;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -23,7 +22,6 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
-import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -64,11 +62,8 @@ public final class Staging {
      */
     public ImportPlan read(Path path, ImportOptions options, Map<String, Path> overrides)
             throws IOException {
-        var bridges =
-                Taps.named("").stream()
-                        .filter(name -> Taps.isBridge(name) && !TapNames.isBelays(name))
-                        .collect(Collectors.toSet());
-        return ImportPlan.of(settings, path, options, overrides, bridges);
+
+        return ImportPlan.of(settings, path, options, overrides, Set.copyOf(Taps.bridgesForVms()));
     }
 
     public Monitor monitor(Path directory) {

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.CountDownLatch;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -25,7 +26,10 @@ import org.slf4j.LoggerFactory;
 public final class Backup implements GuestLine {
     private static final Logger log = LoggerFactory.getLogger(Backup.class);
 
-    /** The share of the progress for copying; the rest is for checksums. */
+    /** The progress when the earlier backups of its chain are verified. */
+    private static final int VERIFIED = 20;
+
+    /** The progress when the disks are copied; the rest is for checksums. */
     private static final int COPIED = 90;
 
     private static final int MAX_WARNINGS = 10;
@@ -36,6 +40,8 @@ public final class Backup implements GuestLine {
     private final BackupSource source;
     private final ImageSaving saving;
     private final QemuImg images;
+    private final QemuSettings settings;
+    private final CountDownLatch ended = new CountDownLatch(1);
     private final StepNews news = new StepNews();
 
     /** Why it was aborted; empty if it was not. */
@@ -48,6 +54,10 @@ public final class Backup implements GuestLine {
 
     private Backup(QemuSettings settings, BackupJob job, Opener opener) throws IOException {
         this.job = job;
+        this.settings = settings;
+        if (isNextToDisks()) {
+            HeldSnapshot.refuseWithoutRoom(settings);
+        }
         saving = new ImageSaving(settings);
         images = new QemuImg(settings);
         mount = BackupTarget.check(Path.of(job.order().folder()).resolveSibling(""), job);
@@ -103,10 +113,26 @@ public final class Backup implements GuestLine {
         saving.breakOff();
     }
 
+    private boolean isNextToDisks() {
+        return Path.of(job.order().folder()).startsWith(settings.disksDir().toAbsolutePath());
+    }
+
     private void run(Map<String, String> disks) {
+        if (isNextToDisks()) {
+            Thread.ofPlatform()
+                    .daemon()
+                    .name("backup-space")
+                    .start(() -> HeldSnapshot.watchRoom(settings, ended, this::abort));
+        }
         try {
             writer.assignSequence();
             writer.removeAbandoned();
+            writer.chooseParent(
+                            percent -> {
+                                requireWanted();
+                                news.percent(percent * VERIFIED / 100);
+                            })
+                    .ifPresent(why -> news.tell(Map.of("done", false, "warning", why)));
             copy(disks);
             source.release();
             long bytes =
@@ -116,9 +142,7 @@ public final class Backup implements GuestLine {
             writer.complete(
                     bytes,
                     percent -> {
-                        if (!fault.isEmpty()) {
-                            throw new HypervisorException(fault, false);
-                        }
+                        requireWanted();
                         news.percent(COPIED + percent * (100 - COPIED) / 100);
                     });
             report(writer.prune());
@@ -129,20 +153,42 @@ public final class Backup implements GuestLine {
             writer.discard();
         } finally {
             news.end();
+            ended.countDown();
+        }
+    }
+
+    private void requireWanted() {
+        if (!fault.isEmpty()) {
+            throw new HypervisorException(fault, false);
         }
     }
 
     private void copy(Map<String, String> disks) throws IOException {
         int done = 0;
+        boolean changed = false;
         for (var disk : disks.entrySet()) {
             int before = 100 * done++;
-            saving.save(
-                    disk.getValue(),
-                    writer.image(disk.getKey()),
+            ImageSaving.Progress progress =
                     percent -> {
                         source.requireUnchanged();
-                        news.percent((before + percent) * COPIED / 100 / disks.size());
-                    });
+                        news.percent(
+                                VERIFIED
+                                        + (before + percent)
+                                                * (COPIED - VERIFIED)
+                                                / 100
+                                                / disks.size());
+                    };
+            var image = writer.image(disk.getKey());
+            var base = writer.base(disk.getKey());
+            if (base.isPresent()) {
+                changed |= saving.saveChanges(disk.getValue(), base.get(), image, progress);
+            } else {
+                saving.save(disk.getValue(), image, progress);
+                changed = true;
+            }
+        }
+        if (!changed) {
+            writer.markUnchanged();
         }
         source.requireUnchanged();
     }

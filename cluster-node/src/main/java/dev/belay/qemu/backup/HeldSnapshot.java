@@ -58,7 +58,7 @@ final class HeldSnapshot {
         unneeded.countDown();
     }
 
-    void refuseWithoutRoom() throws IOException {
+    static void refuseWithoutRoom(QemuSettings settings) throws IOException {
         long free = Files.getFileStore(settings.disksDir()).getUsableSpace();
         if (free < LEAST_ROOM) {
             throw new HypervisorException(
@@ -68,16 +68,22 @@ final class HeldSnapshot {
         }
     }
 
-    private void keep() {
+    /** Returns when the latch opens, or when guests are about to run out of space. */
+    static void watchRoom(
+            QemuSettings settings, CountDownLatch unneeded, Consumer<String> whenScarce) {
         try {
             while (!unneeded.await(LOOK_MILLIS, TimeUnit.MILLISECONDS)) {
-                refuseWithoutRoom();
+                refuseWithoutRoom(settings);
             }
         } catch (IOException | HypervisorException e) {
             whenScarce.accept(String.valueOf(e.getMessage()));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    private void keep() {
+        watchRoom(settings, unneeded, whenScarce);
         clear(snapshot, replica, () -> false);
         whenGone.run();
     }

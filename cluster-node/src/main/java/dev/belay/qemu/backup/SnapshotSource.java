@@ -43,7 +43,7 @@ public final class SnapshotSource implements BackupSource {
     public Map<String, String> open(Consumer<String> abort) throws IOException {
         var _ = aborted.thenAccept(abort);
         requireUnchanged();
-        held.refuseWithoutRoom();
+        HeldSnapshot.refuseWithoutRoom(settings);
         var kept =
                 settings.disksDir()
                         .resolve(

@@ -157,6 +157,12 @@ public final class LegFiles {
         }
     }
 
+    /** Enlarges the files of a running VM. Whoever has them open still sees the old size. */
+    public void enlarge(VmSpec spec) throws IOException {
+        made.enlarge(spec.name(), mirrored(spec));
+        reserve(spec.name(), mirrored(spec));
+    }
+
     /** A thin copy is better than a VM that is down or has no mirror. */
     private void reserve(VmName vm, List<DiskSpec> disks) {
         for (var disk : disks) {
@@ -310,13 +316,12 @@ public final class LegFiles {
                     log.warn(
                             "{} was larger than the VM specification allows and is being recreated. To grow a disk, use belay vm change",
                             leg);
+                    Files.delete(leg);
                 }
-                Files.deleteIfExists(leg);
                 LegRoom.setLength(leg, disk, sizes.get(k));
-            } else {
-                // What is the same there will not be written again, and may be in memory only.
-                DurableFile.force(leg, StandardOpenOption.WRITE);
             }
+            // What is the same there will not be written again, and may be in memory only.
+            DurableFile.force(leg, StandardOpenOption.WRITE);
             if (overlaid) {
                 images.overlay(disk, paths.hidden(vm, disk, epoch), leg, "raw");
                 images.overlay(

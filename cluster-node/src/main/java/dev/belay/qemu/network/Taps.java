@@ -249,4 +249,12 @@ public final class Taps {
                         + ". The node must run as root (or with CAP_NET_ADMIN) on a kernel with tun support.",
                 true);
     }
+
+    /** Returns the bridges that are not Belay's own. */
+    public static List<String> bridgesForVms() throws IOException {
+        return named("").stream()
+                .filter(name -> isBridge(name) && !TapNames.isBelays(name))
+                .sorted()
+                .toList();
+    }
 }

@@ -57,6 +57,7 @@ public final class Replica {
     private volatile Manifest manifest;
 
     private volatile boolean expectsGuest;
+    private volatile Optional<String> resizeFailure = Optional.empty();
     private volatile PairRole pairRole = new PairRole.Alone();
     private volatile @Nullable PairListener pair;
 
@@ -311,6 +312,7 @@ public final class Replica {
                         .or(this::cutOff)
                         .or(media::trouble)
                         .or(tpm::trouble)
+                        .or(() -> resizeFailure)
                 : Optional.empty();
     }
 
@@ -368,6 +370,11 @@ public final class Replica {
 
     void isLoudAgain() {
         quiet.set(false);
+    }
+
+    /** Notes why its disks could not be resized; empty: they were. */
+    public void resized(Optional<String> failure) {
+        resizeFailure = failure;
     }
 
     public GuestMedia media() {

@@ -180,6 +180,26 @@ public final class StorageDaemon {
                 .toList();
     }
 
+    /**
+     * Exports a raw file a second time, without a lock, so that its usual export can be reopened.
+     *
+     * @param name of both the export and its node
+     */
+    public void exportAgain(String name, DiskSpec disk, Path path) {
+        added(disk, path, send("blockdev-add", DiskNodes.direct(name, disk, 0, path)));
+        added(
+                disk,
+                path,
+                send(
+                        "block-export-add",
+                        QmpClient.arguments()
+                                .put("type", "nbd")
+                                .put("id", name)
+                                .put("node-name", name)
+                                .put("name", name)
+                                .put("writable", true)));
+    }
+
     /** Closes the disks among these that QEMU opens itself. May be repeated. */
     public void handOver(RunRight right, VmSpec spec, List<Integer> disks) {
         for (var k : disks) {

@@ -114,7 +114,9 @@ class RolesTest {
                     continue;
                 }
                 var method = operation.getKey().toUpperCase(Locale.ROOT);
-                var asked = path.getKey().replace("{name}", "web") + "?never=so";
+                var asked =
+                        path.getKey().replace("{name}", "web").replace("{backup}", "one")
+                                + "?never=so";
                 var least = operation.getValue().path("x-role").asText();
                 for (var who : List.of("", "viewer", "operator", "admin")) {
                     boolean isLet =
@@ -140,6 +142,12 @@ class RolesTest {
         assertThat(status("GET", "/vms/shop", LIMITED)).isEqualTo(403);
         assertThat(status("GET", "/vms/%73hop", LIMITED)).isEqualTo(403);
         assertThat(status("POST", "/arm", LIMITED)).isEqualTo(403);
+        assertThat(status("PUT", "/images/a?url=invalid", LIMITED)).isEqualTo(403);
+        assertThat(status("POST", "/images/a/upload", LIMITED)).isEqualTo(403);
+        assertThat(status("POST", "/spread", LIMITED)).isEqualTo(403);
+        assertThat(status("POST", "/vms/web1/clone?as=web2", LIMITED)).isEqualTo(403);
+        assertThat(status("POST", "/vms/shop/revert?to=a", LIMITED)).isEqualTo(403);
+        assertThat(status("GET", "/vms/shop/load", LIMITED)).isEqualTo(403);
         assertThat(status("POST", "/arm", "operator")).isEqualTo(200);
         assertThat(status("GET", "/overview", LIMITED)).isEqualTo(200);
     }

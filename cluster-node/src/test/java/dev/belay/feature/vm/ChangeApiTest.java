@@ -1,14 +1,22 @@
 package dev.belay.feature.vm;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.http.Caller;
+import dev.belay.http.Endpoint;
+import dev.belay.http.FakeAdmin;
+import dev.belay.http.Gate;
+import dev.belay.http.Limits;
 import dev.belay.http.TestNode;
 import dev.belay.http.TestNode.Answer;
 import dev.belay.model.Epoch;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.replica.DiskFile;
+import dev.belay.server.ServerDesk;
+import dev.belay.spec.SpecFields;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -296,5 +304,43 @@ class ChangeApiTest {
                                 .path("vapic")
                                 .asText())
                 .isEqualTo("false");
+    }
+
+    @Test
+    void aDiskDoesNotGrowDuringABackupOrBeyondItsServer() {
+        create("");
+        node.admin.storage = new ServerDesk.StorageTold(true, Optional.empty());
+        assertThat(detail(yaml("PUT", WEB, spec(128, 99)))).contains("in progress");
+
+        node.admin.storage = new ServerDesk.StorageTold(false, Optional.empty());
+        node.admin.obstacles =
+                Map.of(FakeAdmin.ALPHA, List.of("It is too large."), FakeAdmin.BETA, List.of());
+        assertThat(detail(yaml("PUT", WEB, spec(128, 99)))).contains("on alpha", "too large");
+        assertThat(node.get(WEB).body().at("/disks/0/sizeMiB").asInt()).isEqualTo(64);
+    }
+
+    @Test
+    void aRevertThatCouldNotFinishLeavesTheVmRunning() {
+        create("");
+        var vm = node.admin.vms().getFirst();
+        var api =
+                node.admin.context(
+                        Limits.DEFAULT,
+                        new Endpoint("127.0.0.1", 0, new Gate(Optional.empty()), Optional.empty()));
+        var saved = SpecFields.of(vm.vm().spec());
+        saved.withObject("/disks/0").put("image", "/backup/root.raw");
+        Runnable revert =
+                () ->
+                        new VmRestorer(api, Caller.ROOT)
+                                .revert(vm, saved, 64 << 20)
+                                .toCompletableFuture()
+                                .join();
+
+        node.admin.storage = new ServerDesk.StorageTold(false, Optional.of(1L << 20));
+        assertThatThrownBy(revert::run).hasMessageContaining("need 64 MiB");
+        node.admin.storage = new ServerDesk.StorageTold(false, Optional.empty());
+        node.admin.obstacles = Map.of();
+        assertThatThrownBy(revert::run).hasMessageContaining("could not start");
+        assertThat(node.admin.vms()).containsExactly(vm);
     }
 }

@@ -41,6 +41,7 @@ import dev.belay.decision.server.Losses;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.state.Refusal;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import java.util.function.Function;
@@ -92,7 +93,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.part(227, Past.Span.class);
         registry.part(228, Past.Legacy.class);
         registry.growing(205, UsualVm.VM, 6);
-        registry.growing(252, UsualVm.VM.wish(), 3, 4);
+        registry.growing(252, UsualVm.VM.wish(), 3, 4, 6);
         registry.growing(253, UsualVm.VM.tries(), 4);
         registry.growing(254, UsualVm.VM.copies(), 2);
         registry.growing(255, UsualVm.VM.second(), 3);
@@ -287,6 +288,9 @@ public final class DecisionTypes implements KryoTypes {
         registry.part(384, AccessInput.IssueToken.class);
         registry.part(385, AccessInput.RemoveToken.class);
         registry.part(386, AccessInput.LogOut.class);
+        registry.part(367, AccessInput.ResetPassword.class);
+        registry.part(368, AccessInput.ChangePassword.class);
+        registry.since(3, AccessInput.ResetPassword.class, AccessInput.ChangePassword.class);
         registry.since(
                 2,
                 Role.class,
@@ -318,6 +322,16 @@ public final class DecisionTypes implements KryoTypes {
         registry.persisted(261, "vm.DesireChanged/1", VmEvent.DesireChanged.class);
         registry.persisted(256, "vm.MoveAsked/1", VmEvent.MoveAsked.class);
         registry.since(2, VmEvent.MoveAsked.class);
+        registry.persisted(330, "vm.RevertRequested/1", VmEvent.RevertRequested.class);
+        registry.persisted(331, "vm.VmReverted/1", VmEvent.VmReverted.class);
+        registry.persisted(332, "vm.DiskGrowthBegan/1", VmEvent.DiskGrowthBegan.class);
+        registry.persisted(333, "vm.DiskGrowthEnded/1", VmEvent.DiskGrowthEnded.class);
+        registry.since(
+                3,
+                VmEvent.RevertRequested.class,
+                VmEvent.VmReverted.class,
+                VmEvent.DiskGrowthBegan.class,
+                VmEvent.DiskGrowthEnded.class);
         registry.persisted(262, "vm.PlacementTried/1", VmEvent.PlacementTried.class);
         registry.persisted(263, "vm.NoServerFound/1", VmEvent.NoServerFound.class);
         registry.persisted(264, "vm.RightGranted/1", VmEvent.RightGranted.class);
@@ -479,5 +493,15 @@ public final class DecisionTypes implements KryoTypes {
         registry.part(472, VmAction.AskTrouble.class);
         registry.part(473, VmAction.SetMedia.class);
         registry.since(2, VmAction.SetMedia.class);
+        registry.part(474, Vm.Revert.class);
+        registry.part(475, VmInput.Revert.class);
+        registry.part(476, VmInput.DisksGrown.class);
+        registry.part(477, VmAction.GrowDisks.class);
+        registry.since(
+                3,
+                Vm.Revert.class,
+                VmInput.Revert.class,
+                VmInput.DisksGrown.class,
+                VmAction.GrowDisks.class);
     }
 }

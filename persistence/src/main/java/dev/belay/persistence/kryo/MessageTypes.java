@@ -8,10 +8,12 @@ import dev.belay.entity.ClusterEntity;
 import dev.belay.entity.Reply;
 import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;
+import dev.belay.model.ListedBackup;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.Fitness;
 import dev.belay.replica.GuestDoor;
+import dev.belay.replica.LoadSample;
 import dev.belay.replica.LockstepFigures;
 import dev.belay.replica.PairHeartbeats;
 import dev.belay.server.DetourActor;
@@ -117,6 +119,32 @@ public final class MessageTypes implements KryoTypes {
                 BackupJob.Offline.class,
                 BackupOptions.class,
                 BackupContext.class);
+        registry.message(620, "node.ListBackups", ServerDesk.ListBackups.class);
+        registry.message(621, "node.BackupsListed", ServerDesk.BackupsListed.class);
+        registry.message(622, "node.VerifyBackup", ServerDesk.VerifyBackup.class);
+        registry.message(623, "node.RemoveBackup", ServerDesk.RemoveBackup.class);
+        registry.message(624, "node.AskLoad", ServerDesk.AskLoad.class);
+        registry.message(625, "node.LoadTold", ServerDesk.LoadTold.class);
+        registry.message(626, "node.ListBridges", ServerDesk.ListBridges.class);
+        registry.message(627, "node.BridgesListed", ServerDesk.BridgesListed.class);
+        registry.part(628, ListedBackup.class);
+        registry.part(629, LoadSample.class);
+        registry.message(630, "node.AskStorage", ServerDesk.AskStorage.class);
+        registry.message(631, "node.StorageTold", ServerDesk.StorageTold.class);
+        registry.since(
+                3,
+                ServerDesk.AskStorage.class,
+                ServerDesk.StorageTold.class,
+                ServerDesk.ListBackups.class,
+                ServerDesk.BackupsListed.class,
+                ServerDesk.VerifyBackup.class,
+                ServerDesk.RemoveBackup.class,
+                ServerDesk.AskLoad.class,
+                ServerDesk.LoadTold.class,
+                ServerDesk.ListBridges.class,
+                ServerDesk.BridgesListed.class,
+                ListedBackup.class,
+                LoadSample.class);
         registry.message(601, "node.ListImages", ServerDesk.ListImages.class);
         registry.message(602, "node.ImagesListed", ServerDesk.ImagesListed.class);
         registry.message(603, "node.OpenImage", ServerDesk.OpenImage.class);

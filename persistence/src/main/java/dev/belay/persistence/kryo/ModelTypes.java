@@ -35,11 +35,11 @@ public final class ModelTypes implements KryoTypes {
         registry.part(102, Epoch.class);
         registry.part(103, Incarnation.class);
         registry.part(104, RunRight.class);
-        registry.growing(105, UsualVm.SPEC, 11, 17, 21);
+        registry.growing(105, UsualVm.SPEC, 11, 17, 24);
         registry.growing(106, UsualVm.DISK, 6, 7, 9);
         registry.growing(107, UsualVm.NIC, 3, 4, 7);
         registry.growing(108, UsualVm.BOOT, 3);
-        registry.growing(109, UsualVm.PLACEMENT, 3);
+        registry.growing(109, UsualVm.PLACEMENT, 3, 3, 4);
         registry.part(110, Level.class);
         registry.part(111, Desired.class);
         registry.part(112, DiskKind.class);

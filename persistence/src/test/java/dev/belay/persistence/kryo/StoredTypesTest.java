@@ -536,6 +536,10 @@ class StoredTypesTest {
                         "vm.VmCreated/4", new VmEvent.VmCreated(AT, FULL.spec(), Desired.RUNNING)),
                 Map.entry(
                         "vm.DesireChanged/1", new VmEvent.DesireChanged(AT, Desired.STOPPED, true)),
+                Map.entry("vm.RevertRequested/1", new VmEvent.RevertRequested(AT, SPEC, true)),
+                Map.entry("vm.VmReverted/1", new VmEvent.VmReverted(AT)),
+                Map.entry("vm.DiskGrowthBegan/1", new VmEvent.DiskGrowthBegan(AT)),
+                Map.entry("vm.DiskGrowthEnded/1", new VmEvent.DiskGrowthEnded(AT)),
                 Map.entry("vm.MoveAsked/1", new VmEvent.MoveAsked(AT, Optional.of(ALPHA))),
                 Map.entry("vm.PlacementTried/1", new VmEvent.PlacementTried(AT, ALPHA, REFUSALS)),
                 Map.entry("vm.NoServerFound/1", new VmEvent.NoServerFound(AT, REFUSALS)),

@@ -8,6 +8,7 @@ import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.vm.state.Refusal;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.Placement;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
@@ -79,6 +80,7 @@ public final class Candidates {
         return view.servers().stream()
                 .sorted(
                         Comparator.comparing((ServerView server) -> sickness(spec, server))
+                                .thenComparingLong(server -> view.rivals(spec, server.name()))
                                 .thenComparingInt(
                                         server -> wish.prefer().contains(server.name()) ? 0 : 1)
                                 .thenComparingInt(
@@ -227,5 +229,21 @@ public final class Candidates {
                 && view.server(right.server())
                         .filter(ClusterView.ServerView::reachable)
                         .isPresent();
+    }
+
+    /**
+     * Why a VM that should run could not start there once its instances have freed their memory.
+     */
+    public static Optional<String> whyNoRestart(VmState.Present state, ServerView server) {
+        var spec = state.vm().spec();
+        boolean holdsMemory =
+                Stream.concat(
+                                Rights.right(state).stream(),
+                                Rights.secondary(state)
+                                        .filter(_ -> state instanceof VmState.Lockstep)
+                                        .stream())
+                        .anyMatch(right -> right.server().equals(server.name()));
+        return unfit(spec.placement(), holdsMemory ? 0 : spec.memoryMiB(), server.released())
+                .filter(_ -> state.vm().isWanted());
     }
 }

@@ -57,7 +57,8 @@ public final class VmPriority {
                 claim.priority(),
                 claim.memoryMiB(),
                 new Placement(List.of(from), wish.prefer(), wish.avoid()),
-                claim.no());
+                claim.no(),
+                claim.isOrdered());
     }
 
     private static Optional<Claim> claim(VmState state) {
@@ -85,10 +86,20 @@ public final class VmPriority {
     private static Optional<Claim> claim(Present state, List<ServerName> no) {
         var vm = state.vm();
         var spec = vm.spec();
+        boolean isOrdered =
+                !spec.after().isEmpty()
+                        && state instanceof Waiting waiting
+                        && waiting.refusals().isEmpty();
         return vm.deleting() || vm.desired() == Desired.STOPPED
                 ? Optional.empty()
                 : Optional.of(
-                        new Claim(spec.name(), spec.priority(), spec.memoryMiB(), wish(vm), no));
+                        new Claim(
+                                spec.name(),
+                                spec.priority(),
+                                spec.memoryMiB(),
+                                wish(vm),
+                                no,
+                                isOrdered));
     }
 
     /**

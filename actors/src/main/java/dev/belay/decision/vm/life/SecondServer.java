@@ -33,8 +33,10 @@ final class SecondServer {
 
     private static boolean seeks(VmSteps steps, RunRight right) {
         var vm = steps.vm();
-        return vm.wantsSecond()
-                || (vm.mirror().isEmpty() && Emptying.migrates(vm, right, steps.now().view()));
+        return !vm.isGrowing()
+                && (vm.wantsSecond()
+                        || (vm.mirror().isEmpty()
+                                && Emptying.migrates(vm, right, steps.now().view())));
     }
 
     /**

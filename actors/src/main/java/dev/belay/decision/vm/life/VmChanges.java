@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 
 /**
  * A new specification for a VM that exists. What its guest sees changes only while nothing of it
- * runs, or can begin to; only the media in its CD drives may change at other times.
+ * runs, or can begin to; only ISOs and the sizes of mirrored disks may change at other times.
  */
 final class VmChanges {
     private VmChanges() {}
@@ -77,6 +77,13 @@ final class VmChanges {
             return conflict(
                     "VM '%s' is changing state. Try again in a moment".formatted(wish.name()));
         }
+        boolean grows = !wish.disks().equals(spec.disks());
+        var notNow = DiskGrowth.refusal(state, steps.now().view()).filter(_ -> grows);
+        if (notNow.isPresent()) {
+            return conflict(
+                    "Cannot resize the disks of VM '%s' while %s. Try again later"
+                            .formatted(wish.name(), notNow.get()));
+        }
         boolean otherMedia = !wish.cdroms().equals(spec.cdroms());
         var busy = otherMedia ? whyNoOtherMedia(state) : Optional.<String>empty();
         if (busy.isPresent()) {
@@ -94,6 +101,9 @@ final class VmChanges {
         var atOnce = wish.at(spec.level());
         if (!atOnce.equals(spec)) {
             steps.add(new VmEvent.SpecChanged(steps.now().at(), atOnce));
+        }
+        if (grows) {
+            steps.add(new VmEvent.DiskGrowthBegan(steps.now().at()));
         }
         if (otherMedia) {
             Rights.right(state)
@@ -123,7 +133,7 @@ final class VmChanges {
         var fields = new ArrayList<String>();
         add(fields, "memory", now.memoryMiB() == wish.memoryMiB());
         add(fields, "CPUs", now.cpus() == wish.cpus());
-        add(fields, "disks", now.disks().equals(wish.disks()));
+        add(fields, "disks", DiskGrowth.onlyGrows(now, wish));
         add(fields, "NICs", now.nics().equals(wish.nics()));
         add(fields, "kernel", now.boot().equals(wish.boot()));
         add(fields, "shutdown timeout", now.shutdown().seconds() == wish.shutdown().seconds());
@@ -152,7 +162,8 @@ final class VmChanges {
                 && !now.equals(
                         wish.withUnseenOf(now)
                                 .withPlacement(now.placement())
-                                .withCdroms(now.cdroms()))) {
+                                .withCdroms(now.cdroms())
+                                .withDisks(now.disks()))) {
             fields.add("specification");
         }
         return fields;

@@ -106,6 +106,7 @@ public final class VmLife {
                     VmInput.ReplicaStartFailed _,
                     VmInput.ReplicaGone _,
                     VmInput.GuestPanicked _,
+                    VmInput.DisksGrown _,
                     VmInput.GuestSwitchedOff _,
                     VmInput.TroubleSeen _,
                     VmInput.DiskFailed _,

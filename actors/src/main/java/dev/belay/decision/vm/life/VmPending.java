@@ -3,6 +3,7 @@ package dev.belay.decision.vm.life;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.fit.PairFit;
+import dev.belay.decision.vm.fit.StartOrder;
 import dev.belay.decision.vm.fit.VmPriority;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.Vm;
@@ -95,7 +96,11 @@ public final class VmPending {
             case Waiting s ->
                     List.of(
                             new VmAction.WakeAfter(VmPlacement.retryPause(s.vm()), s.vm().epoch()),
-                            new VmAction.InsistAfter(VmPriority.PATIENCE, s.vm().epoch()));
+                            new VmAction.InsistAfter(
+                                    s.vm().spec().after().isEmpty()
+                                            ? VmPriority.PATIENCE
+                                            : StartOrder.PATIENCE,
+                                    s.vm().epoch()));
             case Placing s ->
                     List.of(
                             new VmAction.Reserve(
@@ -111,6 +116,7 @@ public final class VmPending {
                 var actions = running(s.vm(), s.right());
                 actions.addAll(SecondServer.pending(s.vm()));
                 actions.addAll(VmMirror.pending(s.vm()));
+                actions.addAll(DiskGrowth.pending(s));
                 actions.addAll(BorrowedDisks.pending(s.vm(), s.right()));
                 yield actions;
             }

@@ -6,6 +6,7 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.vm.fit.Candidates;
+import dev.belay.decision.vm.fit.StartOrder;
 import dev.belay.decision.vm.fit.VmPriority;
 import dev.belay.decision.vm.state.Refusal;
 import dev.belay.decision.vm.state.Vm;
@@ -34,7 +35,8 @@ final class VmPlacement {
     }
 
     /**
-     * @param insist whether to take memory that a higher-priority VM could have used
+     * @param insist whether to take memory that a higher-priority VM could have used, and to ignore
+     *     the start order
      */
     static VmSteps pursue(VmSteps steps, List<Refusal> asked, boolean insist) {
         var vm = steps.vm();
@@ -42,6 +44,12 @@ final class VmPlacement {
             return rest(steps);
         }
         var view = steps.now().view();
+        if (!insist
+                && asked.isEmpty()
+                && steps.state() instanceof Waiting
+                && !StartOrder.awaited(vm.spec(), view).isEmpty()) {
+            return steps;
+        }
         var candidate =
                 Candidates.sorted(vm.spec(), view)
                         .filter(s -> refusal(vm, view, s, asked, insist).isEmpty())
@@ -121,9 +129,17 @@ final class VmPlacement {
                     ? steps
                     : steps.add(new VmEvent.VmStopped(now.at()));
         }
-        return steps.vm().deleting()
-                ? steps.add(new VmEvent.VmDeleted(now.at(), steps.vm().epoch()))
-                : steps.add(new VmEvent.VmStopped(now.at()));
+        if (steps.vm().deleting()) {
+            return steps.add(new VmEvent.VmDeleted(now.at(), steps.vm().epoch()));
+        }
+        steps.add(new VmEvent.VmStopped(now.at()));
+        var revert = steps.vm().wish().revert();
+        revert.ifPresent(_ -> steps.add(new VmEvent.VmReverted(now.at())));
+        return revert.filter(Vm.Revert::start).isPresent()
+                ? pursue(
+                        steps.add(new VmEvent.DesireChanged(now.at(), Desired.RUNNING, false)),
+                        List.of())
+                : steps;
     }
 
     /**
@@ -151,9 +167,10 @@ final class VmPlacement {
                 .or(() -> Candidates.refusal(vm, vm.spec().memoryMiB(), server, asked))
                 .or(() -> Candidates.held(vm, view, server.name()))
                 .or(() ->
-                        insist
-                                ? Optional.empty()
-                                : VmPriority.leftTo(
-                                        vm.spec(), vm.spec().memoryMiB(), server, view));
+                        VmPriority.leftTo(
+                                vm.spec(),
+                                vm.spec().memoryMiB(),
+                                server,
+                                insist ? view.withOrderedClaimsOnly() : view));
     }
 }

@@ -5,6 +5,7 @@ import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.BackingOff;
 import dev.belay.decision.vm.state.VmState.Copying;
@@ -35,6 +36,20 @@ final class VmRequests {
                             Reason.EXISTS,
                             "A VM named '%s' already exists. To change it: belay vm change -f <file>"
                                     .formatted(name));
+            case VmInput.Revert(var spec, _)
+                    when state.vm()
+                            .wish()
+                            .revert()
+                            .filter(known -> known.spec().disks().equals(spec.disks()))
+                            .isPresent() ->
+                    VmSteps.ignored("revert already requested");
+            // Any of these would cancel the revert, or be overwritten by it.
+            case VmInput.Start _, VmInput.Change _, VmInput.Protect _, VmInput.Revert _
+                    when state.vm().wish().revert().isPresent() ->
+                    new Rejected<>(
+                            Reason.CONFLICT,
+                            "VM '%s' is being reverted. Wait until it has stopped".formatted(name));
+            case VmInput.Revert revert -> revert(state, new VmSteps(now, state), revert);
             case VmInput.Change change -> VmChanges.change(state, new VmSteps(now, state), change);
             case VmInput.Start _ when state.vm().deleting() ->
                     new Rejected<>(Reason.CONFLICT, "VM '%s' is being deleted".formatted(name));
@@ -62,11 +77,42 @@ final class VmRequests {
     }
 
     private static Decision<VmEvent, VmAction> stop(Present state, VmSteps steps, boolean kill) {
+        var restarting = state.vm().wish().revert().filter(Vm.Revert::start);
+        if (restarting.isPresent()) {
+            return steps.add(
+                            new VmEvent.RevertRequested(
+                                    steps.now().at(), restarting.get().spec(), false))
+                    .accepted();
+        }
         boolean already = state.vm().desired() == Desired.STOPPED;
         if (already && !(kill && canHurry(state))) {
             return VmSteps.ignored("stop already requested");
         }
         return end(state, wish(steps, state.vm().deleting()), kill);
+    }
+
+    private static Decision<VmEvent, VmAction> revert(
+            Present state, VmSteps steps, VmInput.Revert revert) {
+        var vm = state.vm();
+        if (vm.deleting() || !vm.spec().equals(revert.from())) {
+            return new Rejected<>(
+                    Reason.CONFLICT,
+                    "VM '%s' was just changed or deleted by someone else. Review it and try again"
+                            .formatted(vm.spec().name()));
+        }
+        if (vm.spec().isPinned()) {
+            return new Rejected<>(
+                    Reason.CONFLICT,
+                    "VM '%s' has a local disk, which cannot be reverted. Detach it first"
+                            .formatted(vm.spec().name()));
+        }
+        var refusal = VmLevels.refusal(revert.spec(), revert.spec().level());
+        if (refusal.isPresent()) {
+            return refusal.get();
+        }
+        wish(steps, false)
+                .add(new VmEvent.RevertRequested(steps.now().at(), revert.spec(), vm.isWanted()));
+        return end(state, steps, true);
     }
 
     private static boolean canHurry(Present state) {

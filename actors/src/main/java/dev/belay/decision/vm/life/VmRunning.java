@@ -46,6 +46,7 @@ final class VmRunning {
             case VmInput.Settled(var epoch)
                     when epoch.equals(s.right().epoch()) && s.vm().failures() > 0 ->
                     new VmSteps(now, s).add(new VmEvent.VmSettled(now.at(), epoch)).accepted();
+            case VmInput.DisksGrown grown -> DiskGrowth.done(s, now, grown);
             case VmInput.Tick _ -> lookAround(s, now);
             case VmInput.BackOffOver(var epoch) when epoch.equals(s.vm().epoch()) ->
                     SecondServer.again(new VmSteps(now, s), s.right()).accepted();

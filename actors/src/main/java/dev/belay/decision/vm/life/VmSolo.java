@@ -74,7 +74,7 @@ final class VmSolo {
             case VmInput.Settled(var epoch)
                     when epoch.equals(s.secondary().epoch()) && s.vm().pursuit().failures() > 0 ->
                     new VmSteps(now, s).add(new VmEvent.VmSettled(now.at(), epoch)).accepted();
-            case VmInput.Tick _ when !s.vm().wantsPair() ->
+            case VmInput.Tick _ when !s.vm().wantsPair() || s.vm().isGrowing() ->
                     windDown(new VmSteps(now, s), s).accepted();
             case VmInput.Tick _ -> empty(s, now);
             case VmInput.GuestPanicked(var right)
@@ -330,7 +330,10 @@ final class VmSolo {
                                         now.at(), failover.ended(winner.server(), now.at()))));
         return steps.vm().isWanted()
                 ? SecondServer.pursue(steps)
-                : end(steps, winner, steps.vm().deleting());
+                : end(
+                        steps,
+                        winner,
+                        steps.vm().deleting() || steps.vm().wish().revert().isPresent());
     }
 
     // ---- what is left of the others

@@ -1,6 +1,8 @@
 package dev.belay.decision.vm.state;
 
+import dev.belay.decision.Past;
 import dev.belay.decision.Remains;
+import dev.belay.model.Desired;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.ServerName;
@@ -74,6 +76,13 @@ public final class DiskChange {
                 remains.newest(),
                 from.map(other -> vm.past().heirTo(other, remains))
                         .orElseGet(() -> vm.past().heirTo(remains)));
+    }
+
+    /** Disowns all existing disk copies, so that the next start makes new ones (safety.md 29). */
+    static Vm reverted(Vm vm) {
+        var past = new Past(vm.epoch(), false).with(List.of(), remains(vm));
+        return vm.changed(vm.wish().revert().orElseThrow().spec(), Set.of(), past)
+                .desiring(Desired.STOPPED, false);
     }
 
     /** What is left when the VM is deleted, the latest first. */

@@ -47,10 +47,29 @@ public record Vm(
      * What its user wants.
      *
      * @param place the server on which it is to go on, until it is there or ends
+     * @param growing whether its running instance may have smaller disks than {@code spec} says
      */
     @RecordBuilder
-    public record Wish(VmSpec spec, Desired desired, boolean deleting, Optional<ServerName> place)
-            implements VmWishBuilder.With {}
+    public record Wish(
+            VmSpec spec,
+            Desired desired,
+            boolean deleting,
+            Optional<ServerName> place,
+            boolean growing,
+            Optional<Revert> revert)
+            implements VmWishBuilder.With {
+        public Wish(VmSpec spec, Desired desired, boolean deleting, Optional<ServerName> place) {
+            this(spec, desired, deleting, place, false, Optional.empty());
+        }
+    }
+
+    /**
+     * A revert that takes effect once the VM has stopped.
+     *
+     * @param spec its mirrored disks name the images to start from
+     * @param start whether the VM starts afterward
+     */
+    public record Revert(VmSpec spec, boolean start) {}
 
     /**
      * How it went so far.
@@ -214,6 +233,15 @@ public record Vm(
         return place().filter(place -> !place.equals(server)).isPresent();
     }
 
+    /** While this holds, the VM gives up its second copy and gets no new one (safety.md 30). */
+    public boolean isGrowing() {
+        return wish.growing();
+    }
+
+    Vm growing(boolean growing) {
+        return withWish(wish.withGrowing(growing));
+    }
+
     Vm goingTo(Optional<ServerName> place) {
         return withWish(wish.withPlace(place));
     }
@@ -265,7 +293,8 @@ public record Vm(
     }
 
     public Vm desiring(Desired desired, boolean delete) {
-        return withWish(new Wish(spec(), desired, delete, Optional.empty()));
+        return withWish(
+                new Wish(spec(), desired, delete, Optional.empty(), isGrowing(), Optional.empty()));
     }
 
     // --- How it goes ---------------------------------------------------------------------------

@@ -40,6 +40,17 @@ public sealed interface VmEvent {
     /** The VM is to go on on this server; empty: wherever it is. */
     record MoveAsked(Instant at, Optional<ServerName> to) implements VmEvent {}
 
+    /** The VM is to be powered off and reverted. */
+    record RevertRequested(Instant at, VmSpec spec, boolean start) implements VmEvent {}
+
+    /** The requested revert has taken effect: the next start creates the disks from images. */
+    record VmReverted(Instant at) implements VmEvent {}
+
+    /** The running instance has to grow its disks to the sizes in the specification. */
+    record DiskGrowthBegan(Instant at) implements VmEvent {}
+
+    record DiskGrowthEnded(Instant at) implements VmEvent {}
+
     record LevelChanged(Instant at, Level level) implements VmEvent {}
 
     /** A server is asked to take it; {@code refusals}: what others, or it, said before. */

@@ -102,6 +102,14 @@ public final class VmHistory {
                     state instanceof Pairing pairing
                             ? new Running(vm.at(level), pairing.right())
                             : with(state, vm.at(level));
+            case VmEvent.RevertRequested(_, var spec, var start) ->
+                    with(
+                            state,
+                            vm.withWish(
+                                    vm.wish().withRevert(Optional.of(new Vm.Revert(spec, start)))));
+            case VmEvent.VmReverted _ -> with(state, DiskChange.reverted(vm));
+            case VmEvent.DiskGrowthBegan _ -> with(state, vm.growing(true));
+            case VmEvent.DiskGrowthEnded _ -> with(state, vm.growing(false));
             case VmEvent.PlacementTried(_, var candidate, var refusals) ->
                     new Placing(vm, candidate, refusals);
             case VmEvent.NoServerFound(_, var refusals) -> new Waiting(vm, refusals);
@@ -109,7 +117,7 @@ public final class VmHistory {
             case VmEvent.RightGranted(_, var right) ->
                     new Starting(vm.at(right.epoch()).withTrouble(Optional.empty()), right);
             case VmEvent.VmStarted(_, var right, _) ->
-                    new Running(begins(vm.hasRun().newestOn(right.server())), right);
+                    new Running(begins(vm.hasRun().growing(false).newestOn(right.server())), right);
             case VmEvent.StopBegan(_, var right, var kill, var elsewhere, _) ->
                     new Stopping(vm, right, kill, elsewhere);
             case VmEvent.ReplicaEnded(var at, var right, var why, var failed) ->

@@ -5,6 +5,7 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.vm.fit.Emptying;
 import dev.belay.decision.vm.fit.OutOfReach;
+import dev.belay.decision.vm.fit.StartOrder;
 import dev.belay.decision.vm.life.VmLevels;
 import dev.belay.decision.vm.state.Refusal;
 import dev.belay.decision.vm.state.Rights;
@@ -78,9 +79,11 @@ public final class Explanation {
 
     private static Protection covered(VmState state, ClusterView view) {
         return switch (state) {
-            case Running running when running.vm().wantsPair() -> Protection.DEGRADED;
+            case Running running when running.vm().wantsPair() || running.vm().isGrowing() ->
+                    Protection.DEGRADED;
             case Lockstep s ->
-                    isOnlyLastKnown(s, view)
+                    s.vm().isGrowing()
+                                    || isOnlyLastKnown(s, view)
                                     || Coverage.lacksVotes(s.primary(), view)
                                     || Coverage.lacksVotes(s.secondary(), view)
                             ? Protection.DEGRADED
@@ -313,6 +316,10 @@ public final class Explanation {
     private static String running(Running s, ClusterView view) {
         var server = s.right().server();
         var away = Coverage.unknown(s.right(), view);
+        if (away.isEmpty() && s.vm().isGrowing() && s.vm().lender().isEmpty()) {
+            return "Running on server %s. Resizing its disks, which are resynced afterward."
+                    .formatted(server);
+        }
         if (away.isEmpty() && s.vm().lender().isPresent()) {
             return borrowing(server, s.vm().lender().get().server(), s.vm().pursuit().refusals());
         }
@@ -403,6 +410,11 @@ public final class Explanation {
     }
 
     private static String waiting(Waiting s, ClusterView view) {
+        var awaited = StartOrder.awaited(s.vm().spec(), view);
+        if (!awaited.isEmpty() && s.refusals().isEmpty()) {
+            return "Waiting up to %d s for the VMs that start before it."
+                    .formatted(StartOrder.PATIENCE.toSeconds());
+        }
         if (s.refusals().isEmpty()) {
             return view.servers().isEmpty()
                     ? "Waiting for the first server to join the cluster."

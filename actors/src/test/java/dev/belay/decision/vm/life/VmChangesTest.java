@@ -24,6 +24,7 @@ import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.Past;
 import dev.belay.decision.Remains;
+import dev.belay.decision.Samples;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.Vm;
@@ -412,5 +413,35 @@ class VmChangesTest {
 
         assertThat(refusal(state, new VmInput.Change(late, Optional.of(seen))))
                 .contains("changed by someone else");
+    }
+
+    @Test
+    void aRunningVmGrowsItsDiskOnlyIfItCanResync() {
+        var running = new VmState.Running(copied(), Samples.RIGHT);
+        var grow = new VmInput.Change(with(ROOT.withSizeMiB(500)));
+
+        assertThat(VmLife.vm(take(running, grow)).isGrowing()).isTrue();
+        assertThat(VmLife.decide(running, Samples.DISARMED, grow))
+                .isInstanceOf(Rejected.class)
+                .asString()
+                .contains("disarmed");
+    }
+
+    @Test
+    void aRevertMustNotForgetWhereALocalDiskIs() {
+        var vm =
+                changed(
+                        STOPPED,
+                        with(
+                                ROOT,
+                                new DiskSpec(
+                                        "own",
+                                        DiskKind.LOCAL,
+                                        Optional.of("/srv/own.raw"),
+                                        "raw",
+                                        0)));
+
+        assertThat(refusal(new Stopped(vm), new VmInput.Revert(vm.spec(), vm.spec())))
+                .contains("local disk");
     }
 }

@@ -85,6 +85,9 @@ public final class VmRules {
                     out = Optional.empty();
                 }
                 case VmEvent.PairGranted(_, var primary, var secondary) -> {
+                    assertThat(VmLife.vm(state).isGrowing() && lender(stateBefore).isEmpty())
+                            .as("a second copy of disks that still have to grow")
+                            .isFalse();
                     assertThat(out).contains(primary);
                     // Or it follows its disks to the one that lends them.
                     assertThat(lender(stateBefore).orElse(secondary)).isEqualTo(secondary);
@@ -176,6 +179,14 @@ public final class VmRules {
                             .as("%s ends %s", input, right)
                             .isTrue();
                 }
+                case VmEvent.VmReverted _ -> {
+                    assertThat(out).isEmpty();
+                    assertThat(newest(state)).isEmpty();
+                    assertThat(VmLife.vm(state).past().owns(epoch))
+                            .as("an old copy still counts")
+                            .isFalse();
+                }
+                case VmEvent.DiskGrowthEnded _ -> assertThat(newest(state)).hasSize(1);
                 case VmEvent.FailoverEnded(_, var report) -> {
                     assertThat(report.steps()).isNotEmpty();
                     boolean unwanted = report.steps().getLast().what().startsWith("stop requested");

@@ -1,0 +1,24 @@
+package dev.belay.model;
+
+import java.util.Optional;
+
+/**
+ * A backup or snapshot that a server found in a directory.
+ *
+ * @param folder its absolute path
+ * @param bytes the size of its own files
+ * @param parent the backup that it depends on; empty for a full one
+ * @param problem why it cannot be restored, as far as that shows without reading its images
+ */
+public record ListedBackup(
+        String folder,
+        String created,
+        String series,
+        Optional<String> snapshot,
+        long bytes,
+        Optional<String> parent,
+        Optional<String> problem) {
+    public String name() {
+        return folder.substring(folder.lastIndexOf('/') + 1);
+    }
+}

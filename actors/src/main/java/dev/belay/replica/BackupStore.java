@@ -1,0 +1,18 @@
+package dev.belay.replica;
+
+import dev.belay.model.ListedBackup;
+import dev.belay.model.VmName;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+
+/** The backups that this server can reach. Failures have a sentence for people. */
+public interface BackupStore {
+    /** Lists the newest backups of a VM in these directories. */
+    CompletionStage<List<ListedBackup>> list(VmName vm, String vmId, List<String> targets);
+
+    /** Verifies a backup and its chain. The last line has its {@code specification}. */
+    CompletionStage<GuestLine> verify(String folder);
+
+    /** Removes a backup. Its files stay for as long as later backups depend on them. */
+    CompletionStage<Void> remove(String folder);
+}

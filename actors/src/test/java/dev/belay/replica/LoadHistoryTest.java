@@ -1,0 +1,61 @@
+package dev.belay.replica;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.WEB;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.status.Concern;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class LoadHistoryTest {
+    private final LoadHistory history = new LoadHistory();
+
+    private void read(long second, boolean withVm, long freeBytes) {
+        var counters =
+                new LoadHistory.Counters(
+                        1, second / 4.0, 5, second, 2 * second, 3 * second, 4 * second);
+        history.add(
+                new LoadHistory.Reading(
+                        AT.plusSeconds(second),
+                        second * 1_000_000_000,
+                        counters,
+                        withVm ? Map.of(WEB, counters) : Map.of(),
+                        freeBytes,
+                        1000));
+    }
+
+    @Test
+    void totalsBecomeRates() {
+        read(0, true, 500);
+        read(10, true, 500);
+
+        assertThat(history.of(Optional.of(WEB), false))
+                .containsExactly(
+                        new LoadSample(AT.getEpochSecond() + 10, 25, 5, 1, 2, 3, 4, 500, 1000));
+    }
+
+    @Test
+    void onlyAnHourAndADayAreKept() {
+        for (long second = 0; second < 3 * 86_400; second += 10) {
+            read(second, second < 3600, 500);
+        }
+
+        assertThat(history.of(Optional.empty(), false)).hasSize(360);
+        assertThat(history.of(Optional.empty(), true))
+                .hasSize(288)
+                .allMatch(sample -> sample.cpuPercent() == 25);
+        assertThat(history.of(Optional.of(WEB), true)).isEmpty();
+    }
+
+    @Test
+    void lessThanATenthOfFreeSpaceNeedsAttention() {
+        read(0, false, 100);
+        assertThat(history.lowDiskSpace(ALPHA)).isEmpty();
+        read(10, false, 99);
+        assertThat(history.lowDiskSpace(ALPHA).orElseThrow().urgency())
+                .isEqualTo(Concern.Urgency.SOON);
+    }
+}

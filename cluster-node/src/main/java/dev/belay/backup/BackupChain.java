@@ -1,0 +1,79 @@
+package dev.belay.backup;
+
+import dev.belay.os.DurableFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/** How incremental backups depend on each other. Blocks. */
+public final class BackupChain {
+    /** Restoring opens each link, and one damaged link spoils all later ones. */
+    public static final int MAX_LENGTH = 16;
+
+    /** Marks a backup that was removed while others depended on it. */
+    private static final String REMOVED = "removed";
+
+    private BackupChain() {}
+
+    /** Returns the backups that this one depends on, nearest first. The last may be missing. */
+    static List<BackupDirectory> ancestors(BackupDirectory backup) {
+        return Stream.iterate(
+                        backup.parent(),
+                        Optional::isPresent,
+                        link -> link.flatMap(BackupDirectory::parent))
+                .limit(MAX_LENGTH)
+                .flatMap(Optional::stream)
+                .toList();
+    }
+
+    /**
+     * Returns the names of the backups that are based on each one. Unfinished, renamed and foreign
+     * ones count, too.
+     */
+    static Map<String, Set<String>> children(Path target) throws IOException {
+        var children = new HashMap<String, Set<String>>();
+        for (var backup : BackupDirectory.in(target)) {
+            backup.parent()
+                    .ifPresent(parent ->
+                            children.computeIfAbsent(parent.name(), _ -> new HashSet<>())
+                                    .add(backup.name()));
+        }
+        return children;
+    }
+
+    public static boolean isRemoved(BackupDirectory backup) {
+        return Files.exists(backup.path().resolve(REMOVED));
+    }
+
+    /** Deletes a backup, or hides it until no other one depends on it. */
+    public static void remove(BackupDirectory backup) throws IOException {
+        DurableFile.write(backup.path().resolve(REMOVED), "");
+        deleteRemoved(backup, children(backup.path().resolveSibling("")));
+    }
+
+    /** Deletes this backup and then its ancestors, as far as they are removed and not needed. */
+    static void deleteRemoved(BackupDirectory backup, Map<String, Set<String>> children)
+            throws IOException {
+        if (isRemoved(backup) && children.getOrDefault(backup.name(), Set.of()).isEmpty()) {
+            delete(backup, children);
+        }
+    }
+
+    /** Deletes a backup that has no children, and the removed ones that only it needed. */
+    static void delete(BackupDirectory backup, Map<String, Set<String>> children)
+            throws IOException {
+        var parent = backup.parent();
+        backup.delete();
+        if (parent.isPresent()) {
+            children.getOrDefault(parent.get().name(), new HashSet<>()).remove(backup.name());
+            deleteRemoved(parent.get(), children);
+        }
+    }
+}

@@ -1,0 +1,134 @@
+package dev.belay.backup;
+
+import dev.belay.input.ProgressJob;
+import dev.belay.model.ListedBackup;
+import dev.belay.model.VmName;
+import dev.belay.replica.BackupStore;
+import dev.belay.replica.GuestLine;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Semaphore;
+
+/** {@link BackupStore} on this server's file systems. */
+public final class LocalBackups implements BackupStore {
+    /** The list has to fit into one message. */
+    private static final int MAX_LISTED = 200;
+
+    /** Storage that hangs must not collect threads. */
+    private final Semaphore threads = new Semaphore(8);
+
+    @Override
+    public CompletionStage<List<ListedBackup>> list(VmName vm, String vmId, List<String> targets) {
+        return inThread(() -> {
+            var found = new ArrayList<Map.Entry<BackupDirectory, BackupManifest>>();
+            for (var target : targets) {
+                for (var backup :
+                        Files.isDirectory(Path.of(target))
+                                ? BackupDirectory.in(Path.of(target))
+                                : List.<BackupDirectory>of()) {
+                    if (backup.name().startsWith(vm + "-")
+                            && !backup.isUnfinished()
+                            && !BackupChain.isRemoved(backup)) {
+                        backup.manifest()
+                                .filter(manifest ->
+                                        manifest.origin()
+                                                .filter(origin -> origin.vmId().equals(vmId))
+                                                .isPresent())
+                                .ifPresent(manifest -> found.add(Map.entry(backup, manifest)));
+                    }
+                }
+            }
+            // Snapshots come first, so that many backups cannot hide one.
+            return found.stream()
+                    .sorted(
+                            Comparator.comparing((Map.Entry<BackupDirectory, BackupManifest> one) ->
+                                            one.getValue().snapshot().isPresent())
+                                    .thenComparing(one -> one.getValue().created())
+                                    .reversed())
+                    .limit(MAX_LISTED)
+                    .map(one -> listed(one.getKey(), one.getValue()))
+                    .toList();
+        });
+    }
+
+    private static ListedBackup listed(BackupDirectory backup, BackupManifest manifest) {
+        return new ListedBackup(
+                backup.path().toString(),
+                manifest.created(),
+                manifest.origin().orElseThrow().series(),
+                manifest.snapshot(),
+                manifest.files().values().stream().mapToLong(Checksum::bytes).sum(),
+                manifest.parent(),
+                Verification.missing(backup).stream().findFirst());
+    }
+
+    @Override
+    public CompletionStage<GuestLine> verify(String folder) {
+        var backup = new BackupDirectory(Path.of(folder));
+        return CompletableFuture.completedFuture(
+                new ProgressJob(
+                        "verify " + backup.name(),
+                        job -> {
+                            var found = Verification.of(backup, job::percent);
+                            if (!found.problems().isEmpty()) {
+                                throw new IOException(
+                                        "%s is damaged: %s. Nothing was changed."
+                                                .formatted(
+                                                        backup.name(),
+                                                        String.join("; ", found.problems())));
+                            }
+                            job.tell(
+                                    Map.of(
+                                            "done",
+                                            true,
+                                            "restoredBytes",
+                                            backup.restoredBytes(),
+                                            "specification",
+                                            backup.withImages(
+                                                    backup.specification().orElseThrow(),
+                                                    backup.path())));
+                        }));
+    }
+
+    @Override
+    public CompletionStage<Void> remove(String folder) {
+        return inThread(
+                        () -> {
+                            var backup = new BackupDirectory(Path.of(folder));
+                            if (backup.manifest().isPresent()) {
+                                BackupChain.remove(backup);
+                            }
+                            return folder;
+                        })
+                .thenAccept(_ -> {});
+    }
+
+    private <T> CompletionStage<T> inThread(Callable<T> work) {
+        if (!threads.tryAcquire()) {
+            return CompletableFuture.failedFuture(
+                    new IOException("The backup storage is not responding."));
+        }
+        var result = new CompletableFuture<T>();
+        Thread.ofPlatform()
+                .daemon()
+                .name("backups")
+                .start(() -> {
+                    try {
+                        result.complete(work.call());
+                    } catch (Exception e) {
+                        result.completeExceptionally(e);
+                    } finally {
+                        threads.release();
+                    }
+                });
+        return result;
+    }
+}

@@ -1,0 +1,68 @@
+package dev.belay.cli.common;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.cli.client.ApiClient;
+import java.time.Instant;
+import java.util.Locale;
+import picocli.CommandLine.Option;
+
+/** Prints the load history of a VM or server. */
+public final class LoadTable {
+    private static final int RECENT = 12;
+
+    @Option(
+            names = "--day",
+            description =
+                    "Show five-minute averages for the last day. Default: the last two minutes; with --json, the last hour")
+    private boolean day;
+
+    public void print(Session session, String path) throws InterruptedException {
+        var answer = session.client().get(path + "/load?day=" + day);
+        var rows = ApiClient.MAPPER.createArrayNode();
+        answer.body()
+                .valueStream()
+                .skip(day ? 0 : Math.max(0, answer.body().size() - RECENT))
+                .forEach(sample ->
+                        rows.addObject()
+                                .put(
+                                        "time",
+                                        Instant.ofEpochSecond(sample.path("at").asLong())
+                                                .toString())
+                                .put("cpu", sample.path("cpuPercent").asText() + "%")
+                                .put("memory", size(sample, "memoryBytes"))
+                                .put("read", size(sample, "diskReadBytes") + "/s")
+                                .put("written", size(sample, "diskWriteBytes") + "/s")
+                                .put("received", size(sample, "networkInBytes") + "/s")
+                                .put("sent", size(sample, "networkOutBytes") + "/s")
+                                .put("free space", size(sample, "diskFreeBytes")));
+        session.print(
+                answer,
+                () -> {
+                    if (rows.isEmpty()) {
+                        session.println(
+                                "No load has been measured yet. Running VMs and servers are sampled every 10 s.");
+                    } else {
+                        Table.print(
+                                session.out(),
+                                rows,
+                                "time",
+                                "cpu",
+                                "memory",
+                                "read",
+                                "written",
+                                "received",
+                                "sent",
+                                "free space");
+                    }
+                });
+    }
+
+    private static String size(JsonNode sample, String field) {
+        double amount = sample.path(field).asDouble() / 1024;
+        int unit = 0;
+        for (; amount >= 1024 && unit < 3; unit++) {
+            amount /= 1024;
+        }
+        return String.format(Locale.ROOT, "%.1f %siB", amount, "KMGT".charAt(unit));
+    }
+}

@@ -1,0 +1,177 @@
+package dev.belay.feature.image;
+
+import dev.belay.http.Problem;
+import dev.belay.http.ProblemException;
+import dev.belay.os.Directories;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.Semaphore;
+import java.util.function.IntConsumer;
+import java.util.function.ToLongFunction;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Receives an upload or a download into a temporary file, without holding it in memory. Blocks. */
+public final class ImageTransfer {
+    private static final Logger log = LoggerFactory.getLogger(ImageTransfer.class);
+    static final Duration LONGEST_SILENCE = Duration.ofSeconds(55);
+    private static final int BUFFER = 1 << 18;
+    private static final int MAX_REDIRECTS = 5;
+    private static final long MIB = 1 << 20;
+
+    /** Guests write to the same file system. */
+    private static final long RESERVED = 1024 * MIB;
+
+    private final Path root;
+    private final ToLongFunction<Path> freeSpace;
+    private final Semaphore slots = new Semaphore(4);
+    private boolean isSwept;
+
+    public ImageTransfer(Path root, ToLongFunction<Path> freeSpace) {
+        this.root = root;
+        this.freeSpace = freeSpace;
+    }
+
+    /** Deletes what an earlier process left. Only the first call does anything. */
+    synchronized void sweep() {
+        if (!isSwept) {
+            isSwept = true;
+            delete(root);
+        }
+    }
+
+    /** Reserves a file in a directory of its own, so that a VMDK cannot refer to another upload. */
+    Path reserve(String name) {
+        if (!slots.tryAcquire()) {
+            throw new ProblemException(
+                    Problem.Code.CONFLICT,
+                    "This server is already receiving 4 images. Nothing was changed.",
+                    "Try again when one has finished.");
+        }
+        return root.resolve(UUID.randomUUID().toString()).resolve(name);
+    }
+
+    void release(Path file) {
+        delete(file.resolveSibling(""));
+        slots.release();
+    }
+
+    private static void delete(Path directory) {
+        try {
+            if (Files.exists(directory)) {
+                Directories.delete(directory);
+            }
+        } catch (IOException e) {
+            log.warn("Cannot remove {}", directory, e);
+        }
+    }
+
+    /**
+     * @param length negative if unknown
+     */
+    void receive(InputStream in, long length, Path file, IntConsumer percent) throws IOException {
+        sweep();
+        Files.createDirectories(
+                file.resolveSibling(""),
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        // The image is then made from this file, next to it.
+        requireRoom(2 * Math.clamp(length, 0, Long.MAX_VALUE / 4));
+        long received = 0;
+        int told = 0;
+        var buffer = new byte[BUFFER];
+        try (var out =
+                FileChannel.open(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
+            var stream = Channels.newOutputStream(out);
+            for (int n = in.readNBytes(buffer, 0, BUFFER);
+                    n > 0;
+                    n = in.readNBytes(buffer, 0, BUFFER)) {
+                stream.write(buffer, 0, n);
+                received += n;
+                if (received % (64 * MIB) == 0) {
+                    // Gigabytes of dirty pages would stall the guests' writes.
+                    out.force(false);
+                    requireRoom(0);
+                }
+                if (length > 0 && 100 * received / length > told) {
+                    told = (int) (100 * received / length);
+                    percent.accept(told);
+                }
+            }
+        }
+        if (length >= 0 && received != length) {
+            throw new IOException(
+                    "the transfer ended after %d of %d bytes".formatted(received, length));
+        }
+    }
+
+    private void requireRoom(long bytes) throws IOException {
+        long free = freeSpace.applyAsLong(root);
+        if (free - RESERVED < bytes) {
+            throw new IOException(
+                    "it needs %d MiB in %s, including a reserve, but only %d MiB are free"
+                            .formatted((bytes + RESERVED) / MIB, root, free / MIB));
+        }
+    }
+
+    static Optional<URI> webAddress(String text) {
+        try {
+            return Optional.of(new URI(text))
+                    .filter(uri ->
+                            uri.getHost() != null
+                                    && uri.getUserInfo() == null
+                                    && Set.of("http", "https")
+                                            .contains(String.valueOf(uri.getScheme())));
+        } catch (URISyntaxException _) {
+            return Optional.empty();
+        }
+    }
+
+    void download(URI url, Path file, IntConsumer percent) throws IOException {
+        var address = url;
+        for (int redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
+            // Unlike HttpClient, this has a timeout for each read.
+            var connection = (HttpURLConnection) address.toURL().openConnection();
+            try {
+                connection.setInstanceFollowRedirects(false);
+                connection.setConnectTimeout((int) LONGEST_SILENCE.toMillis());
+                connection.setReadTimeout((int) LONGEST_SILENCE.toMillis());
+                int status = connection.getResponseCode();
+                if (status == HttpURLConnection.HTTP_OK) {
+                    receive(
+                            connection.getInputStream(),
+                            connection.getContentLengthLong(),
+                            file,
+                            percent);
+                    return;
+                }
+                var location = connection.getHeaderField("Location");
+                if (status / 100 != 3 || location == null) {
+                    throw new IOException("the web server answered with HTTP status " + status);
+                }
+                boolean isSecure = address.getScheme().equals("https");
+                address =
+                        webAddress(address.resolve(location).toString())
+                                .filter(next -> !isSecure || next.getScheme().equals("https"))
+                                .orElseThrow(() ->
+                                        new IOException(
+                                                "it redirects to an address that is not HTTP or HTTPS, or from HTTPS to HTTP"));
+            } finally {
+                connection.disconnect();
+            }
+        }
+        throw new IOException("it redirects more than %d times".formatted(MAX_REDIRECTS));
+    }
+}

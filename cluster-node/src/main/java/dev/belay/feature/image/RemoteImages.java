@@ -1,0 +1,111 @@
+package dev.belay.feature.image;
+
+import dev.belay.decision.access.Asked;
+import dev.belay.http.Carrier;
+import dev.belay.http.Problem;
+import dev.belay.http.ProblemException;
+import dev.belay.http.Tasks;
+import dev.belay.input.ProgressJob;
+import dev.belay.server.GuestStreams;
+import java.io.IOException;
+import java.net.URI;
+import java.net.UnknownHostException;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.stream.javadsl.Source;
+import org.apache.pekko.stream.javadsl.StreamConverters;
+import org.apache.pekko.util.ByteString;
+
+/** Adds images whose files are not on the server yet. */
+record RemoteImages(ImageResource.Importer importer, Optional<ImageTransfer> transfers) {
+    /** Returns the progress of downloading and adding an image. Nothing begins until it is read. */
+    Source<ByteString, ?> download(String name, URI url, Asked by) {
+        var transfer = transfer();
+        var file = transfer.reserve(name);
+        var job =
+                new ProgressJob(
+                        "download " + name,
+                        progress -> {
+                            try {
+                                transfer.download(url, file, progress::percent);
+                            } catch (IOException e) {
+                                throw new IOException(
+                                        "Cannot download the image from %s: %s. Nothing was changed."
+                                                .formatted(
+                                                        url.getHost(),
+                                                        e instanceof UnknownHostException
+                                                                ? "unknown host"
+                                                                : e.getMessage()),
+                                        e);
+                            }
+                            progress.tell(Map.of("done", true));
+                        });
+        return releasing(
+                Tasks.then(GuestStreams.here(job).listening(), _ -> add(name, file, by)), file);
+    }
+
+    /** Completes when the body is stored, with the progress of adding it. */
+    CompletionStage<Source<ByteString, ?>> upload(String name, HttpRequest request, Asked by) {
+        var transfer = transfer();
+        var file = transfer.reserve(name);
+        var entity = request.entity().withoutSizeLimit();
+        var body =
+                entity.getDataBytes()
+                        .runWith(
+                                StreamConverters.asInputStream(ImageTransfer.LONGEST_SILENCE),
+                                Tasks.materializer(request));
+        return CompletableFuture.runAsync(
+                        () -> {
+                            try (body) {
+                                transfer.receive(
+                                        body,
+                                        entity.getContentLengthOption().orElse(-1),
+                                        file,
+                                        _ -> {});
+                            } catch (IOException e) {
+                                throw new ProblemException(
+                                        Problem.Code.CONFLICT,
+                                        "The upload failed: %s. Nothing was changed."
+                                                .formatted(e.getMessage()),
+                                        "Check the connection and the free space, and try again.");
+                            }
+                        },
+                        work -> Thread.ofPlatform().daemon().name("upload " + name).start(work))
+                .thenCompose(_ -> add(name, file, by))
+                .whenComplete((_, failure) -> {
+                    if (failure != null) {
+                        transfer.release(file);
+                    }
+                })
+                .thenApply(lines -> releasing(lines, file));
+    }
+
+    private CompletionStage<Source<ByteString, ?>> add(String name, Path file, Asked by) {
+        return importer.add(name, file.toString(), by)
+                .thenApply(begun ->
+                        Carrier.done(
+                                        begun,
+                                        Carrier.conflict(
+                                                " Nothing was changed.",
+                                                "Fix the problem and try again."))
+                                .listening());
+    }
+
+    private Source<ByteString, ?> releasing(Source<ByteString, ?> lines, Path file) {
+        return lines.watchTermination((_, over) ->
+                over.whenCompleteAsync(
+                        (_, _) -> transfer().release(file), Thread::startVirtualThread));
+    }
+
+    private ImageTransfer transfer() {
+        return transfers.orElseThrow(() ->
+                new ProblemException(
+                        Problem.Code.CONFLICT,
+                        "This node is a witness and does not store images. Nothing was changed.",
+                        "Use the web console or API of a server."));
+    }
+}

@@ -1,0 +1,207 @@
+package dev.belay.http;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import dev.belay.input.Progress;
+import dev.belay.input.StepNews;
+import dev.belay.model.VmName;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import org.apache.pekko.NotUsed;
+import org.apache.pekko.http.javadsl.model.AttributeKey;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+import org.apache.pekko.stream.KillSwitch;
+import org.apache.pekko.stream.KillSwitches;
+import org.apache.pekko.stream.Materializer;
+import org.apache.pekko.stream.javadsl.Keep;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.apache.pekko.stream.javadsl.Source;
+import org.apache.pekko.util.ByteString;
+
+/** The long operations that were started through this node. Thread-safe. */
+public final class Tasks {
+    static final AttributeKey<Materializer> MATERIALIZER =
+            AttributeKey.create("materializer", Materializer.class);
+
+    private static final int FINISHED_KEPT = 50;
+    private static final int LONGEST_MESSAGE = 2000;
+
+    public enum State {
+        RUNNING,
+        DONE,
+        FAILED,
+        CANCELED
+    }
+
+    /**
+     * @param message its warnings, or why it failed
+     */
+    public record Task(
+            long id,
+            String title,
+            Optional<VmName> vm,
+            Instant startedAt,
+            State state,
+            int percent,
+            String message) {
+        private Task with(State next, int done, Optional<String> more) {
+            var text =
+                    more.map(one -> message.isEmpty() ? one : message + " " + one).orElse(message);
+            return new Task(
+                    id,
+                    title,
+                    vm,
+                    startedAt,
+                    next,
+                    done,
+                    text.substring(0, Math.min(text.length(), LONGEST_MESSAGE)));
+        }
+    }
+
+    private final Map<Long, Task> all = new LinkedHashMap<>();
+    private final Map<Long, KillSwitch> running = new HashMap<>();
+    private long last;
+
+    /** Returns all tasks, newest first. */
+    public synchronized List<Task> all() {
+        return List.copyOf(all.values()).reversed();
+    }
+
+    /**
+     * Streams the progress, or with {@code Prefer: respond-async} answers at once and lets the work
+     * continue without the client.
+     *
+     * @param lines one JSON object in each element
+     */
+    public HttpResponse answer(
+            HttpRequest request, String title, Optional<VmName> vm, Source<ByteString, ?> lines) {
+        var tracked = track(title, vm, lines);
+        if (request.getHeader("Prefer")
+                .filter(header -> header.value().contains("respond-async"))
+                .isEmpty()) {
+            return Answers.progress(tracked);
+        }
+        var task = tracked.to(Sink.ignore()).run(materializer(request));
+        return Answers.json(202, task);
+    }
+
+    public static Materializer materializer(HttpRequest request) {
+        return request.getAttribute(MATERIALIZER).orElseThrow();
+    }
+
+    /** Returns the same lines. While they flow, they are a task. */
+    public Source<ByteString, Task> track(
+            String title, Optional<VmName> vm, Source<ByteString, ?> lines) {
+        long id = nextId();
+        return lines.viaMat(KillSwitches.single(), Keep.right())
+                .mapMaterializedValue(end ->
+                        begin(new Task(id, title, vm, Instant.now(), State.RUNNING, 0, ""), end))
+                .map(line -> {
+                    hear(id, line);
+                    return line;
+                })
+                .watchTermination((task, over) -> {
+                    var _ = over.whenComplete((_, failure) -> end(id, failure != null));
+                    return task;
+                });
+    }
+
+    private synchronized long nextId() {
+        return ++last;
+    }
+
+    private synchronized Task begin(Task task, KillSwitch end) {
+        all.put(task.id(), task);
+        running.put(task.id(), end);
+        return task;
+    }
+
+    private synchronized void hear(long id, ByteString lines) {
+        for (var line : lines.utf8String().lines().toList()) {
+            try {
+                var step = Progress.parse(line);
+                var state =
+                        step.done()
+                                ? State.DONE
+                                : step.error().isPresent() ? State.FAILED : State.RUNNING;
+                all.computeIfPresent(
+                        id,
+                        (_, task) ->
+                                task.with(
+                                        state,
+                                        step.done() ? 100 : step.percent(),
+                                        step.error().or(step::warning)));
+            } catch (JsonProcessingException _) {
+                // The client gets the line as it is.
+            }
+        }
+    }
+
+    private synchronized void end(long id, boolean isBroken) {
+        running.remove(id);
+        all.computeIfPresent(
+                id,
+                (_, task) ->
+                        task.state() != State.RUNNING
+                                ? task
+                                : task.with(
+                                        isBroken ? State.FAILED : State.CANCELED,
+                                        task.percent(),
+                                        Optional.of("Lost the connection to the server.")
+                                                .filter(_ -> isBroken)));
+        var finished = all.keySet().stream().filter(one -> !running.containsKey(one)).toList();
+        finished.stream().limit(Math.max(0, finished.size() - FINISHED_KEPT)).forEach(all::remove);
+    }
+
+    public synchronized void cancel(long id) {
+        Optional.ofNullable(running.get(id)).ifPresent(KillSwitch::shutdown);
+    }
+
+    /**
+     * Chains two operations: the second replaces the first one's last line. If it cannot begin,
+     * that is the error.
+     */
+    public static Source<ByteString, ?> then(
+            Source<ByteString, ?> first,
+            Function<Progress, CompletionStage<Source<ByteString, ?>>> second) {
+        return first.flatMapConcat(line -> {
+            var step = Progress.parse(line.utf8String());
+            if (!step.done()) {
+                return Source.single(line);
+            }
+            var warning =
+                    Source.from(
+                            step
+                                    .warning()
+                                    .map(text -> line(Map.of("done", false, "warning", text)))
+                                    .stream()
+                                    .toList());
+            var next = HttpApi.caught(() -> second.apply(step)).exceptionally(Tasks::error);
+            return warning.concat(
+                    Source.completionStage(next)
+                            .flatMapConcat(lines ->
+                                    lines.mapMaterializedValue(_ -> NotUsed.getInstance())));
+        });
+    }
+
+    private static Source<ByteString, ?> error(Throwable thrown) {
+        var problem = Faults.problem(thrown, "task");
+        return Source.single(
+                line(
+                        Map.of(
+                                "done",
+                                false,
+                                "error",
+                                (problem.detail() + " " + problem.hint()).strip())));
+    }
+
+    public static ByteString line(Map<String, Object> fields) {
+        return ByteString.fromArray(StepNews.line(fields));
+    }
+}

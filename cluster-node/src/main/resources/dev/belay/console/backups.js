@@ -1,0 +1,88 @@
+// A VM's snapshots, backups and backup schedule.
+import { latest, loaded } from './background.js';
+import { html, nothing } from './lit-html.js';
+import { button, given } from './orders.js';
+import { currentTasks } from './tasks.js';
+import { item, items, mayOrder, operatesAllVms } from './ui.js';
+import { bytes, time } from './words.js';
+/** @import { Session, Task, Vm } from './types.js' */
+
+/**
+ * @typedef {{name: string, snapshot: boolean, created: string, folder: string, servers: string[], bytes: number, parent: ?string, problem: ?string}} Backup
+ * @typedef {{vm: string, to: string, keep: ?number, at: string, zone: string, next: string, saved: ?{ended: string}, failed: ?{remark: string}}} Plan
+ */
+
+const SHOWN = 5;
+
+/** @type {(vm: Vm, me: Session, tasks: Task[], plans: Plan[]) => unknown} */
+export const backups = (vm, me, tasks, plans) => {
+  const plan = plans.find((one) => one.vm === vm.name);
+  return html`<section id="backups"><h2>Backups and snapshots</h2>
+    <p>${plan ? schedule(plan) : 'No backups are scheduled.'}</p>
+    ${plan?.failed ? html`<p class="refusal">The last scheduled backup failed: ${plan.failed.remark}</p>` : nothing}
+    <p class="actions">${mayOrder(me) ? snapshot(vm) : nothing} ${operatesAllVms(me) ? html`${backUp(vm, plan)} ${clone(vm)}` : nothing}</p>
+    ${currentTasks(tasks.filter((task) => task.vm === vm.name), me)}
+    ${loaded(`vms/${vm.name}/backups`, (/** @type {Backup[]} */ all) => {
+    const rows = all.map((backup) => row(vm, me, backup));
+    return html`${items(rows.slice(0, SHOWN), 'No backups or snapshots on servers that are up.')}
+        ${rows.length > SHOWN ? html`<details><summary>${rows.length - SHOWN} older</summary>${items(rows.slice(SHOWN), '')}</details>` : nothing}`;
+  })}</section>`;
+};
+
+const schedule = (/** @type {Plan} */ { to, keep, at, zone, next, saved }) =>
+  `Backed up daily at ${at} (${zone}) to ${to}, keeping ${keep ?? 'all'}.${saved ? ` Last backup: ${time(saved.ended)}.` : ''}${Date.parse(next) <= Date.now() ? ' A backup is running or queued.' : ''}`;
+
+const snapshot = (/** @type {Vm} */ { name }) => button('Take snapshot', {
+  title: `Take a snapshot of ${name}`, path: `vms/${name}/snapshots`,
+  text: 'It saves the disks as they are now, without memory. The VM keeps running.',
+  inputs: [{ label: 'Name', name: 'as', placeholder: 'such as before-update', isRequired: true }],
+});
+
+/** @type {(vm: Vm, plan?: Plan) => unknown} */
+const backUp = ({ name }, plan) => {
+  const path = `vms/${name}/backup`;
+  const last = /** @type {Backup[] | undefined} */ (latest(`${path}s`))?.find((backup) => !backup.snapshot);
+  const to = { label: 'Directory on the servers', name: 'to', now: plan?.to ?? last?.folder.replace(/\/[^/]*$/, ''), placeholder: 'such as /backup', isRequired: true };
+  return html`${button('Back up now', {
+    title: `Back up ${name}`, path, text: 'Use storage that all servers share, such as an NFS mount.',
+    inputs: [to, { label: 'Type', name: 'full', choices: () => [['', 'Incremental, if possible'], ['true', 'Full']] }],
+  })}
+  ${button('Schedule', {
+    title: `Daily backups of ${name}`, label: 'Save', method: 'PUT', path: `${path}/plan`, body: given, text: 'The first backup starts immediately.',
+    inputs: [
+      to,
+      { label: 'Time', name: 'at', type: 'time', now: plan?.at ?? '03:00' },
+      { label: 'Time zone', name: 'zone', now: plan?.zone ?? Intl.DateTimeFormat().resolvedOptions().timeZone },
+      { label: 'Backups to keep', name: 'keep', now: `${plan ? plan.keep ?? '' : 7}`, placeholder: 'all' },
+    ],
+  })}
+  ${plan ? button('Remove schedule', { title: `Stop backing up ${name}?`, text: 'Existing backups are kept.', method: 'DELETE', path: `${path}/plan` }) : nothing}`;
+};
+
+/** @type {(vm: Vm, from?: Backup) => unknown} */
+const clone = ({ name }, from) => button('Clone', {
+  title: `Clone ${from?.name ?? name}`, path: `vms/${name}/clone${from ? `?from=${encodeURIComponent(from.name)}` : ''}`,
+  text: 'The new VM is stopped and has new MAC addresses. A static IP address in the guest stays the same.',
+  inputs: [{ label: 'Name of the new VM', name: 'as', isRequired: true }],
+});
+
+/** @type {(vm: Vm, me: Session, backup: Backup) => unknown} */
+const row = (vm, me, backup) => {
+  const name = encodeURIComponent(backup.name);
+  const verb = backup.snapshot ? 'Revert' : 'Restore';
+  const kind = backup.snapshot ? 'Snapshot' : backup.parent ? 'Incremental backup' : 'Full backup';
+  return item(
+    backup.name,
+    html`${kind}, ${time(backup.created)}, ${bytes(backup.bytes)}, on ${backup.servers.join(', ')}
+      ${backup.problem ? html`<span class="refusal">✕ Damaged: ${backup.problem}</span>` : nothing}`,
+    html`${mayOrder(me) && !backup.problem ? button(verb, {
+      title: `${verb} ${vm.name} to ${backup.name}?`, path: `vms/${vm.name}/revert?to=${name}`,
+      text: `${vm.desired === 'RUNNING' ? 'The VM is powered off and started again. ' : ''}It loses all changes since ${time(backup.created)}. The replaced disks are kept until you remove them under Storage.`,
+    }) : nothing}
+    ${operatesAllVms(me) && !backup.problem ? clone(vm, backup) : nothing}
+    ${(backup.snapshot ? mayOrder(me) : operatesAllVms(me)) ? button('Remove', {
+    title: `Remove ${backup.name}?`, method: 'DELETE', path: `vms/${vm.name}/backups/${name}`,
+    text: 'This cannot be undone. Its space is freed once no later one depends on it.',
+  }) : nothing}`,
+  );
+};

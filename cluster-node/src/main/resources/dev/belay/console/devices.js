@@ -1,0 +1,96 @@
+// A VM's disks, CD drives and NICs.
+import { latest } from './background.js';
+import { get, send } from './cluster.js';
+import { html, nothing } from './lit-html.js';
+import { button, given, plain } from './orders.js';
+import { item, items, mayOrder } from './ui.js';
+import { gib } from './words.js';
+/** @import { Input, Order, Values } from './orders.js' */
+/** @import { Cdrom, Disk, Image, Nic, Session, Vm } from './types.js' */
+
+export const imageNames = (/** @type {boolean} */ isIso) =>
+  /** @type {Image[]} */ (latest('images') ?? []).filter((image) => image.medium === isIso).map((image) => image.name);
+
+export const bridgeNames = () => /** @type {{name: string}[]} */ (latest('bridges') ?? []).map((bridge) => bridge.name);
+
+/** Belay manages the disks of Secure Boot and the TPM itself. */
+export const isGuestDisk = (/** @type {Disk} */ disk) => disk.bus !== 'FLASH' && disk.bus !== 'TPM';
+
+/** @type {(vm: Vm, me: Session) => unknown} */
+export const devices = (vm, me) => {
+  const canChange = mayOrder(me) && vm.state === 'Stopped';
+  return html`<section id="devices"><h2>Devices</h2>
+    ${items([
+    ...vm.disks.filter(isGuestDisk).map((disk) => item(`Disk ${disk.name}`,
+      [disk.kind.toLowerCase(), disk.sizeMiB && gib(disk.sizeMiB), disk.bus.toLowerCase()].filter(Boolean).join(', '),
+      html`${mayOrder(me) && (disk.kind === 'MIRRORED' || (canChange && disk.kind === 'EPHEMERAL')) ? resize(vm, disk) : nothing} ${canChange ? removeDisk(vm, disk) : nothing}`)),
+    ...vm.cdroms.map((drive) => item(`CD drive ${drive.name}`, drive.image ?? 'empty', mayOrder(me) ? changeIso(vm, drive) : nothing)),
+    ...vm.nics.map((nic) => item(`NIC on ${nic.bridge}`,
+      [nic.vlan && `VLAN ${nic.vlan}`, nic.address, nic.mac, nic.model.toLowerCase()].filter(Boolean).join(', '), canChange ? changeNic(vm, nic) : nothing)),
+  ], 'No disks or NICs.')}
+    ${canChange ? additions(vm) : mayOrder(me) ? html`<p class="soft">Shut down the VM to add or remove devices, or to change a NIC.</p>` : nothing}</section>`;
+};
+
+/**
+ * Replaces part of the specification. It starts from the newest one, since a dialog may be open for long.
+ *
+ * @type {(vm: Vm, label: string, order: Partial<Order>, change: (vm: Vm, values: Values) => object) => unknown}
+ */
+const edit = ({ name }, label, order, change) => button(label, {
+  title: label, text: 'This takes effect when the VM starts.', ...order,
+  run: async (values) => {
+    const vm = await get(`vms/${name}`).catch(() => null);
+    return vm ? send('PUT', `vms/${name}`, { ...vm, ...change(vm, given(values)) }) : { problem: { detail: 'Cannot read the VM.', hint: 'Nothing was changed.' } };
+  },
+});
+
+/** @type {(vm: Vm, disk: Disk) => unknown} */
+const resize = (vm, { name, sizeMiB }) => button('Resize', {
+  title: `Resize disk ${name}`, method: 'PATCH', path: `vms/${vm.name}`,
+  text: `Disks cannot shrink. Extend the partition in the guest afterward.${vm.state === 'Stopped' ? '' : ' The VM keeps running, but is not protected until its disks have resynced.'}`,
+  inputs: [{ label: `New size${sizeMiB ? ` (now ${gib(sizeMiB)})` : ''}`, name: 'sizeMiB', placeholder: 'such as 40G', isRequired: true }],
+  body: (values) => ({ disks: [{ name, ...values }] }),
+});
+
+const removeDisk = (/** @type {Vm} */ shown, /** @type {Disk} */ { name }) => edit(shown, 'Detach', { title: `Detach disk ${name}?`, text: 'Its files are kept.' },
+  (vm) => ({ disks: vm.disks.filter((disk) => disk.name !== name) }));
+
+/** @type {(vm: Vm, drive: Cdrom) => unknown} */
+const changeIso = (vm, { name, image }) => {
+  const path = `vms/${vm.name}/cdroms/${name}`;
+  return html`${button('Insert ISO', {
+    title: `Insert an ISO into ${name}`, text: 'Add ISOs to this list under Storage.', method: 'PUT', path, body: given,
+    inputs: [{ label: 'ISO', name: 'image', now: image ?? '', choices: () => plain(imageNames(true)), isRequired: true }],
+  })} ${image ? button('Eject', { title: `Eject ${image}?`, text: 'The guest can no longer read it.', method: 'DELETE', path }) : nothing}`;
+};
+
+/** @type {(nic: Partial<Nic>) => Input[]} */
+const nicInputs = ({ bridge, vlan, model, mac }) => [
+  { label: 'Bridge', name: 'bridge', now: bridge, choices: () => plain([...new Set([...(bridge ? [bridge] : []), ...bridgeNames()])]), isRequired: true },
+  { label: 'VLAN', name: 'vlan', now: `${vlan ?? ''}`, placeholder: 'none' },
+  { label: 'Model', name: 'model', now: model?.toLowerCase(), choices: () => plain(['virtio', 'e1000e', 'e1000', 'rtl8139']) },
+  { label: 'MAC address', name: 'mac', now: mac, placeholder: 'automatic' },
+];
+
+const changeNic = (/** @type {Vm} */ shown, /** @type {Nic} */ old) => html`
+  ${edit(shown, 'Edit NIC', { label: 'Save', inputs: nicInputs(old) }, (vm, values) => ({
+    nics: vm.nics.map((nic) => (nic.mac === old.mac ? { ...nic, vlan: undefined, mac: undefined, ...values } : nic)),
+  }))}
+  ${edit(shown, 'Remove NIC', { title: `Remove NIC ${old.mac}?` }, (vm) => ({ nics: vm.nics.filter((nic) => nic.mac !== old.mac) }))}`;
+
+const additions = (/** @type {Vm} */ shown) => html`<p class="actions">
+  ${edit(shown, 'Add disk', {
+    inputs: [
+      { label: 'Name (that of a detached disk reattaches it)', name: 'name', placeholder: 'such as data', isRequired: true },
+      { label: 'Size', name: 'sizeMiB', now: '20G' },
+      { label: 'Image', name: 'image', choices: () => [['', 'None (empty disk)'], ...plain(imageNames(false))] },
+      { label: 'Bus', name: 'bus', now: shown.disks[0]?.bus.toLowerCase(), choices: () => plain(['virtio', 'sata']) },
+    ],
+  }, (vm, values) => ({ disks: [...vm.disks.filter(isGuestDisk), { kind: 'mirrored', ...values }, ...vm.disks.filter((disk) => !isGuestDisk(disk))] }))}
+  ${edit(shown, 'Add CD drive', {
+    inputs: [
+      { label: 'Name', name: 'name', now: `cd${shown.cdroms.length + 1}`, isRequired: true },
+      { label: 'ISO', name: 'image', choices: () => [['', 'None'], ...plain(imageNames(true))] },
+    ],
+  }, (vm, values) => ({ cdroms: [...vm.cdroms, values] }))}
+  ${edit(shown, 'Add NIC', { inputs: nicInputs({ model: shown.nics[0]?.model }) }, (vm, values) => ({ nics: [...vm.nics, values] }))}</p>`;

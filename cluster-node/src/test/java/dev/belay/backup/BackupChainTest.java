@@ -1,0 +1,76 @@
+package dev.belay.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class BackupChainTest {
+    @TempDir private Path target;
+
+    private BackupDirectory backup(int number) {
+        return new BackupDirectory(target.resolve("web-" + number));
+    }
+
+    private Optional<String> save(int number, int keep) throws IOException {
+        var writer =
+                new TestBackups(target)
+                        .begin("web-" + number, TestBackups.history("a", "web1", "manual"), keep);
+        var warning = writer.chooseParent(_ -> {});
+        writer.complete(512, _ -> {});
+        writer.prune();
+        return warning;
+    }
+
+    @Test
+    void neitherRetentionNorRemovalBreaksAChain() throws IOException {
+        var random = new Random(50);
+        for (int number = 0; number < 60; number++) {
+            assertThat(save(number, 4)).isEmpty();
+            var all = BackupDirectory.in(target);
+            if (number > 20 && random.nextInt(3) == 0) {
+                BackupChain.remove(all.get(random.nextInt(all.size())));
+            }
+            assertThat(BackupDirectory.in(target))
+                    .allSatisfy(kept ->
+                            assertThat(Verification.of(kept, _ -> {}).problems()).isEmpty());
+            if (number >= 3 && number <= 20) {
+                assertThat(all).hasSizeBetween(4, 7);
+                assertThat(backup(number).parent().isPresent()).isEqualTo(number % 4 != 0);
+            }
+        }
+    }
+
+    @Test
+    void aRemovedBackupGoesWithTheLastOneThatNeedsIt() throws IOException {
+        save(1, 0);
+        save(2, 0);
+
+        BackupChain.remove(backup(1));
+        assertThat(backup(1).path()).exists();
+        BackupChain.remove(backup(2));
+        assertThat(target).isEmptyDirectory();
+    }
+
+    @Test
+    void aDamagedLinkIsNamedAndBeginsANewChain() throws IOException {
+        save(1, 0);
+        save(2, 0);
+        var image = backup(1).path().resolve("root.qcow2");
+        var bytes = Files.readAllBytes(image);
+        bytes[500] = 1;
+        Files.write(image, bytes);
+
+        assertThat(Verification.ofImage(backup(2).path().resolve("root.qcow2")))
+                .get()
+                .asString()
+                .contains("web-1");
+        assertThat(save(3, 0)).get().asString().contains("web-1", "full backup");
+        assertThat(backup(3).parent()).isEmpty();
+    }
+}

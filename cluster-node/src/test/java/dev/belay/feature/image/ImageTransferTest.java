@@ -1,0 +1,147 @@
+package dev.belay.feature.image;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.sun.net.httpserver.HttpServer;
+import dev.belay.http.TestNode;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Uploads, and downloads from a web server on loopback. */
+@Timeout(300)
+class ImageTransferTest {
+    private static final String PATH = "/api/v1/images";
+    private static final String CONTENT = "0123456789".repeat(1_000_000);
+
+    private final AtomicLong free = new AtomicLong(1L << 40);
+    private final List<Long> added = new CopyOnWriteArrayList<>();
+    private final Path uploads;
+    private final TestNode node;
+    private final HttpServer web;
+
+    ImageTransferTest(@TempDir Path directory) throws IOException {
+        uploads = directory.resolve("uploads");
+        node =
+                new TestNode(admin -> {
+                    admin.transfers = Optional.of(new ImageTransfer(uploads, _ -> free.get()));
+                    admin.adding = file -> added.add(Path.of(file).toFile().length());
+                });
+        web = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        Map.of("/moved", "/whole", "/loop", "/loop", "/file", directory.toUri().toString())
+                .forEach((path, to) ->
+                        web.createContext(
+                                path,
+                                exchange -> {
+                                    exchange.getResponseHeaders().add("Location", to);
+                                    exchange.sendResponseHeaders(302, -1);
+                                    exchange.close();
+                                }));
+        Map.of("/whole", 0, "/short", 1)
+                .forEach((path, missing) ->
+                        web.createContext(
+                                path,
+                                exchange -> {
+                                    exchange.sendResponseHeaders(200, CONTENT.length() + missing);
+                                    exchange.getResponseBody()
+                                            .write(CONTENT.getBytes(StandardCharsets.UTF_8));
+                                    exchange.close();
+                                }));
+        web.start();
+    }
+
+    @AfterEach
+    void nothingIsLeft() {
+        try (node) {
+            web.stop(0);
+            await().atMost(Duration.ofMinutes(1)).until(() -> temporaryFiles() == 0);
+        }
+    }
+
+    private int temporaryFiles() {
+        return Optional.ofNullable(uploads.toFile().list()).map(names -> names.length).orElse(0);
+    }
+
+    private String download(String path) {
+        return node.send(
+                        "PUT",
+                        PATH + "/a?url=http://127.0.0.1:" + web.getAddress().getPort() + path,
+                        "",
+                        "")
+                .raw()
+                .body();
+    }
+
+    @Test
+    void anUploadMayBeLargerThanOtherBodies() {
+        assertThat(
+                        node.send("POST", PATH + "/a/upload", "application/octet-stream", CONTENT)
+                                .raw()
+                                .body())
+                .contains("\"done\":true");
+        assertThat(added).containsExactly((long) CONTENT.length());
+        assertThat(node.get("/api/v1/tasks").body().at("/0/state").asText()).isEqualTo("DONE");
+    }
+
+    @Test
+    void brokenUploadsAddNothingAndFreeTheirSlots() throws IOException {
+        for (int k = 0; k < 5; k++) {
+            try (var socket = new Socket("127.0.0.1", node.port())) {
+                socket.getOutputStream()
+                        .write(
+                                ("POST "
+                                                + PATH
+                                                + "/a/upload HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+                                                + (k % 2 == 0
+                                                        ? "Content-Length: 999999"
+                                                        : "Transfer-Encoding: chunked")
+                                                + "\r\n\r\n4\r\nhalf\r\n")
+                                        .getBytes(StandardCharsets.UTF_8));
+                await().atMost(Duration.ofMinutes(1)).until(() -> temporaryFiles() == 1);
+            }
+            await().atMost(Duration.ofMinutes(1)).until(() -> temporaryFiles() == 0);
+        }
+        assertThat(added).isEmpty();
+    }
+
+    @Test
+    void aFullDiskIsRefused() {
+        free.set(100 << 20);
+
+        assertThat(
+                        node.send("POST", PATH + "/a/upload", "application/octet-stream", "small")
+                                .body()
+                                .path("detail")
+                                .asText())
+                .contains("only 100 MiB are free");
+        assertThat(download("/whole")).contains("only 100 MiB are free");
+        assertThat(added).isEmpty();
+    }
+
+    @Test
+    void onlyACompleteDownloadByHttpIsAdded() {
+        assertThat(download("/missing")).contains("status 404");
+        assertThat(download("/loop")).contains("more than 5 times");
+        assertThat(download("/file")).contains("not HTTP or HTTPS");
+        assertThat(download("/short")).contains("Cannot download");
+        assertThat(node.send("PUT", PATH + "/a?url=" + uploads.toUri(), "", "").status())
+                .isEqualTo(400);
+        assertThat(added).isEmpty();
+
+        assertThat(download("/moved")).contains("\"done\":true");
+        assertThat(added).containsExactly((long) CONTENT.length());
+    }
+}

@@ -1,0 +1,58 @@
+package dev.belay.system;
+
+import dev.belay.bench.scale.SimulatedCluster;
+import dev.belay.bench.scale.SimulatedVms;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * The overview of 20 real nodes with 1,000 simulated VMs. It prints how long it takes to appear.
+ */
+@Tag("console")
+@EnabledIfSystemProperty(named = "belay.deep", matches = "true")
+class LargeOverviewTest {
+    /** All nodes share this machine, which their usual heartbeats would saturate. */
+    private static final Map<String, Object> SLOW_HEARTBEATS =
+            Map.of(
+                    "pekko.cluster.failure-detector",
+                            "{heartbeat-interval = 10s, acceptable-heartbeat-pause = 60s, expected-response-after = 10s}",
+                    "pekko.cluster.gossip-interval", "1s",
+                    "belay.lease", "{duration = 30s, renew-interval = 5s}",
+                    "belay.journal", "{election-timeout-min = 1s, election-timeout-max = 2s}");
+
+    private static final String SHOWN_AT =
+            """
+            new Promise(function look(done) {
+              if (document.querySelector('.map .row')) requestAnimationFrame(() => setTimeout(() => done(performance.now())));
+              else setTimeout(look, 5, done);
+            })
+            """;
+
+    @Test
+    void allServersAndTheFirstVmsAreShown(@TempDir Path directory) throws IOException {
+        try (var cluster = SimulatedCluster.start(SLOW_HEARTBEATS, 20);
+                var browser = new Browser(directory)) {
+            var vms = new SimulatedVms(cluster);
+            vms.create(800, false);
+            vms.create(200, true);
+            browser.look(Browser.DESK, "light");
+            for (int run = 0; run < 9; run++) {
+                browser.open(cluster.console("alpha"));
+                System.out.printf(
+                        "measured: overview shown after %d ms, of which GET /overview took %d ms%n",
+                        browser.value(SHOWN_AT).asLong(),
+                        browser.value(
+                                        "performance.getEntriesByType('resource').find((it) => it.name.endsWith('/overview')).duration")
+                                .asLong());
+            }
+
+            browser.awaitText(".map", "server20", "100 of 1000 VMs");
+            browser.photograph("large");
+        }
+    }
+}

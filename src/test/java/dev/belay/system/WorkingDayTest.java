@@ -1,0 +1,195 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.programs.DebianGuest;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Objects;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+
+/** An administrator's day in the browser, without a shell. */
+@Tag("console")
+class WorkingDayTest {
+    /** The installer marks the chosen answer with a red bar. */
+    private static final String SHOWS_A_QUESTION =
+            """
+            [...document.querySelectorAll('vm-screen > :not([hidden]) canvas')].some((it) => it.width
+              && it.getContext('2d').getImageData(0, 0, it.width, it.height).data
+                .filter((red, i, all) => i % 4 === 0 && red > 150 && all[i + 1] < 50 && all[i + 2] < 50).length > 1000)
+            """;
+
+    @RegisterExtension
+    static final LabExtension LAB =
+            new LabExtension("day", options -> options.withSettings("belay.calm.cool-down = 1s"));
+
+    private final Cluster cluster = new Cluster(LAB.lab());
+    private final Path directory;
+    private final Browser browser;
+
+    WorkingDayTest(@TempDir Path directory) throws IOException {
+        this.directory = directory;
+        browser = new Browser(directory);
+        browser.look(Browser.DESK, "light");
+        browser.open(LAB.lab().api("alpha"));
+    }
+
+    @AfterEach
+    void leaveAsFound() throws IOException {
+        try (browser) {
+            LAB.lab()
+                    .get("/api/v1/vms")
+                    .orElseThrow()
+                    .forEach(vm -> cluster.delete(vm.path("name").asText()));
+            assertThat(browser.thrown()).isEmpty();
+        }
+    }
+
+    @Test
+    void debianIsUploadedBootedRevertedAndRestored() throws IOException {
+        browser.click("Storage");
+        browser.attach(Path.of(Objects.requireNonNull(System.getenv("BELAY_GUEST_INSTALLER"))));
+        browser.fill("name", "debian");
+        browser.click("Upload");
+        browser.awaitText("#images", "Add image debian", "done", "ISO, ");
+
+        browser.click("Create VM");
+        browser.fill("name", "new");
+        browser.fill("memory", "1G");
+        browser.click("UEFI");
+        browser.click("debian");
+        browser.fill("size", "4G");
+        browser.press(Browser.ENTER);
+        browser.click("Screen");
+        await().atMost(DebianGuest.BOOT)
+                .pollInterval(Duration.ofSeconds(3))
+                .until(() -> browser.value(SHOWS_A_QUESTION).asBoolean());
+        browser.photograph("installer");
+
+        browser.click("new");
+        browser.awaitText("h1", "new is protected");
+        browser.order("Eject");
+        browser.order("Take snapshot", "as", "first");
+        browser.order("Revert");
+        awaitDiskFrom("/snapshots/");
+        browser.order("Back up now", "to", directory.toString());
+        browser.order("Restore");
+        awaitDiskFrom(directory.toString());
+        browser.order("Schedule");
+        browser.awaitText("#backups", "daily at 03:00", "Last backup");
+        browser.awaitTrue("document.querySelectorAll('load-graph canvas').length === 4");
+        browser.photograph("backups");
+        browser.order("Remove schedule");
+
+        browser.click("Events");
+        browser.fill("text", "revert");
+        browser.click("Filter");
+        browser.awaitText(".events", "VM reverted");
+        assertThat(browser.text(".events")).doesNotContain("VM created");
+        browser.photograph("activity");
+        browser.click("Storage");
+        browser.awaitText("main", "root of new", "GiB free");
+        browser.photograph("storage");
+        int orphans = browser.value("document.querySelectorAll('#orphans li').length").asInt();
+        browser.order("Delete");
+        browser.awaitTrue("document.querySelectorAll('#orphans li').length === " + (orphans - 1));
+    }
+
+    private void awaitDiskFrom(String source) {
+        await().atMost(Cluster.PATIENCE)
+                .untilAsserted(() ->
+                        assertThat(cluster.vm("new").at("/disks/0/path").asText())
+                                .as(() -> browser.text(".tasks"))
+                                .contains(source));
+        new DebianServer(LAB.lab(), "new", "").awaitProtected();
+    }
+
+    @Test
+    void aVmIsImportedAndGetsOtherDevices() throws IOException {
+        Files.write(directory.resolve("vm-100-disk-0"), new byte[1 << 20]);
+        var export =
+                Files.writeString(
+                        directory.resolve("100.conf"),
+                        "name: old\nostype: l26\nmemory: 64\nvirtio0: local:vm-100-disk-0,size=1M\nnet0: virtio=52:54:00:12:34:56,bridge=vmbr0\n");
+        browser.click("Create VM");
+        browser.click("Import a VM");
+        browser.fill("path", export.toString());
+        browser.click("Preview");
+        browser.awaitText(".refusal", "vmbr0");
+        browser.click("br0");
+        browser.click("Start import");
+        browser.awaitText(".tasks", "Import 100.conf", "done");
+        browser.photograph("import");
+
+        browser.click("Open old");
+        browser.order("Add disk", "name", "data", "sizeMiB", "32M");
+        browser.awaitText("#devices", "Disk data", "32 MiB");
+        browser.order("Add CD drive");
+        browser.awaitText("#devices", "CD drive cd1");
+        browser.order("Edit NIC", "mac", "52:54:00:00:00:07");
+        browser.awaitText("#devices", "52:54:00:00:00:07");
+        browser.photograph("devices");
+        browser.order("Detach");
+        browser.order("Remove NIC");
+
+        assertThat(cluster.vm("old").path("disks")).hasSize(1);
+        assertThat(cluster.vm("old").path("nics")).isEmpty();
+    }
+
+    @Test
+    void vmsFailOverInOrderAndAreSpreadAgain() throws IOException {
+        var lab = LAB.lab();
+        for (var name : List.of("db", "app")) {
+            var spec =
+                    """
+                    {"name": "%s", "memoryMiB": 64, "placement": {"prefer": ["bravo"]}, "disks": [{"name": "root", "kind": "mirrored", "sizeMiB": 1}]}
+                    """
+                            .formatted(name);
+            assertThat(Api.call(lab, "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
+            browser.open(lab.api("alpha").resolve("/#/vm/" + name));
+            browser.awaitText("h1", "is protected");
+            browser.order("Edit", "apart", "pair", "after", name.equals("app") ? "db" : "");
+        }
+
+        lab.kill("bravo");
+        try {
+            browser.awaitText(".headline", "start before it");
+            cluster.awaitRunning("db");
+            cluster.awaitRunning("app");
+        } finally {
+            lab.start("bravo");
+        }
+        assertThat(Duration.between(lastStart("db"), lastStart("app")))
+                .isGreaterThanOrEqualTo(Duration.ofSeconds(30));
+
+        browser.click("Overview");
+        browser.awaitText("main", "running and protected", "should stay apart");
+        browser.click("Administration");
+        browser.awaitText("#spread", "From alpha to bravo");
+        browser.photograph("spread");
+        browser.order("Rebalance");
+        browser.awaitText("#spread", "Spread VMs", "done", "No migration");
+        assertThat(cluster.server("db")).isNotEqualTo(cluster.server("app"));
+    }
+
+    private static Instant lastStart(String vm) {
+        return LAB.lab()
+                .get("/api/v1/events?latest=true&max=1000&name=" + vm)
+                .orElseThrow()
+                .path("events")
+                .valueStream()
+                .filter(event -> event.at("/event/type").asText().equals("VmStarted"))
+                .map(event -> Instant.parse(event.path("at").asText()))
+                .toList()
+                .getLast();
+    }
+}
