@@ -30,6 +30,7 @@ final class Draft {
     private Optional<GuestSystem> system = Optional.empty();
     private Firmware firmware = Firmware.BIOS;
     private boolean tpm;
+    private long startOrder;
     private Optional<String> uuid = Optional.empty();
     private boolean guestAgent;
     private final List<Ranked> disks = new ArrayList<>();
@@ -98,6 +99,10 @@ final class Draft {
     void firmware(boolean uefi, boolean secureBoot) {
         var ifUefi = secureBoot ? Firmware.UEFI_SECURE : Firmware.UEFI;
         firmware = uefi ? ifUefi : Firmware.BIOS;
+    }
+
+    void startOrder(long order) {
+        startOrder = order;
     }
 
     void tpm(boolean present) {
@@ -207,6 +212,7 @@ final class Draft {
                 tpm,
                 uuid,
                 guestAgent,
+                startOrder,
                 disks.stream()
                         .sorted(Comparator.comparingLong(Ranked::bootOrder))
                         .map(Ranked::disk)

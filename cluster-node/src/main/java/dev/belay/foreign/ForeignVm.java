@@ -9,6 +9,7 @@ import java.util.Optional;
 /**
  * A VM as another hypervisor describes it. All text comes from the source and is untrusted.
  *
+ * @param startOrder VMs of the same description with a lower number start first
  * @param disks the boot disk first, then in the source's order
  * @param warnings sentences about what is left behind
  */
@@ -21,6 +22,7 @@ public record ForeignVm(
         boolean tpm,
         Optional<String> uuid,
         boolean guestAgent,
+        long startOrder,
         List<Disk> disks,
         List<Nic> nics,
         List<String> warnings) {

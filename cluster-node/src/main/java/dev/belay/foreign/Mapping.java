@@ -2,6 +2,7 @@ package dev.belay.foreign;
 
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.spec.LabelReader;
 import java.text.Normalizer;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -83,7 +84,21 @@ public record Mapping(
                                 .formatted(MAX_NAME));
             }
             var system = options.system().or(vm::system).orElseThrow();
-            mappings.add(new Mapper(vm, name, system, networks).mapping());
+            var own = new Mapper(vm, name, system, networks).mapping();
+            // They come in their start order, and the nearest ones wait for the rest.
+            var earlier =
+                    IntStream.range(0, k)
+                            .filter(other -> vms.get(other).startOrder() < vm.startOrder())
+                            .mapToObj(other -> names.get(other).orElseThrow())
+                            .toList();
+            var after =
+                    earlier.subList(Math.max(0, earlier.size() - LabelReader.MOST), earlier.size());
+            mappings.add(
+                    new Mapping(
+                            own.spec().withAfter(after),
+                            own.disks(),
+                            own.summary(),
+                            own.warnings()));
         }
         return List.copyOf(mappings);
     }

@@ -135,10 +135,7 @@ final class Ovf {
         var tpm = keyword(boxHardware.at("TrustedPlatformModule").attribute("type"));
         vm.tpm(!tpm.isEmpty() && !tpm.equals("none"));
         devices(vm, system);
-        vm.warnIf(
-                startOrder(system) > startOrder(systems.getFirst()),
-                "The start order is not imported. At the source, this VM starts after %s."
-                        .formatted(Values.quoted(name(systems.getFirst()))));
+        vm.startOrder(startOrder(system));
         vm.warnIf(
                 !hardware.attribute("transport").isEmpty() && !properties.isEmpty(),
                 "The guest does not receive the OVF properties. Configure the appliance from its console.");

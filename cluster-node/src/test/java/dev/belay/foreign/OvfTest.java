@@ -17,6 +17,7 @@ import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class OvfTest {
@@ -29,7 +30,11 @@ class OvfTest {
         assertThat(vms)
                 .extracting(vm -> vm.name().orElseThrow())
                 .containsExactly("Database", "app");
-        assertThat(warnings(app)).contains("starts after 'Database'");
+        var options =
+                new ImportOptions(Optional.empty(), Optional.of(GuestSystem.LINUX), List.of("br0"));
+        assertThat(Mapping.ofAll(vms, options, Set.of("br0")))
+                .map(vm -> vm.spec().after().toString())
+                .containsExactly("[]", "[database]");
     }
 
     @Test

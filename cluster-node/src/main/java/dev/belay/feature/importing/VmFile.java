@@ -25,6 +25,7 @@ final class VmFile {
         if (spec.guestAgent()) {
             vm.put("guestAgent", true);
         }
+        spec.after().forEach(other -> vm.withArrayProperty("after").add(other.value()));
         var disks = vm.putArray("disks");
         for (var disk : spec.disks()) {
             var fields =
