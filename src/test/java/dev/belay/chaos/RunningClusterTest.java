@@ -78,7 +78,7 @@ class RunningClusterTest {
     @Test
     void withoutServersOnlyTheNamedVmsGetOrders() {
         var cluster = cluster(List.of("try"), List.of(), Optional.empty());
-        var breaker = new Breaker(cluster);
+        var breaker = new Breaker(cluster, Optional.empty());
 
         for (var kind : cluster.faults()) {
             breaker.begin(kind, "try", breaker.node(Schedule.Role.PRIMARY, "try")).mend();
@@ -97,7 +97,7 @@ class RunningClusterTest {
                         List.of("try"),
                         List.of("alpha", "bravo"),
                         Optional.of(Reach.parse("false {}")));
-        var breaker = new Breaker(cluster);
+        var breaker = new Breaker(cluster, Optional.empty());
 
         for (var kind : List.of(FaultKind.MAINTAINED, FaultKind.CUT, FaultKind.QEMU_KILLED)) {
             assertThatThrownBy(() -> breaker.begin(kind, "try", "bravo"))

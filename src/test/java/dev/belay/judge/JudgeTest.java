@@ -436,4 +436,35 @@ class JudgeTest {
                         """
                                 .formatted(end)));
     }
+
+    @Test
+    void aRevertDiscardsExactlyTheWritesAfterItsSnapshot() {
+        var rule = "no acknowledged write is lost";
+        var history =
+"""
+1 c1 ask id=1 vm=db conn=1 port=8 text=before
+2 c1 got id=1 text=1
+3 chaos revert vm=db id=s stage=saving
+4 chaos revert vm=db id=s stage=saved
+5 c1 ask id=2 vm=db conn=1 port=8 text=between
+6 c1 got id=2 text=2
+7 chaos revert vm=db id=s stage=requested
+8 chaos revert vm=db id=s stage=accepted
+9 chaos revert vm=db id=s stage=over
+10 c1 ask id=3 vm=db conn=2 port=8 text=after
+11 c1 got id=3 text=2
+20 disk line vm=db from=alpha n=1 text=%s
+21 disk line vm=db from=alpha n=2 text=%s
+22 disk whole vm=db from=alpha\
+""";
+
+        isGood(history.formatted("before", "after"));
+        isBroken(history.formatted("before", "between"), rule, "survived a revert");
+        isBroken(history.formatted("before", "between"), rule, "acknowledged as 'after'");
+        isBroken(history.formatted("between", "after"), rule, "acknowledged as 'before'");
+        isBroken(
+                history.formatted("before", "after").replaceAll("[78] chaos.*\n", ""),
+                rule,
+                "acknowledged as 'between'");
+    }
 }

@@ -16,7 +16,10 @@ final class Breaker {
     private final TestedCluster cluster;
     private final Map<String, String> levels = new ConcurrentHashMap<>();
 
-    Breaker(TestedCluster cluster) {
+    private final Optional<DiskActions> disks;
+
+    Breaker(TestedCluster cluster, Optional<DiskActions> disks) {
+        this.disks = disks;
         this.cluster = cluster;
     }
 
@@ -77,6 +80,10 @@ final class Breaker {
             case SWITCHED_OVER ->
                     NotDone.attempt(
                             () -> cluster.post("/api/v1/vms/" + vm + "/switchover"), () -> {});
+            case SNAPSHOT -> NotDone.attempt(() -> disks.orElseThrow().snapshot(vm), () -> {});
+            case BACKUP -> NotDone.attempt(() -> disks.orElseThrow().backUp(vm), () -> {});
+            case GROW -> NotDone.attempt(() -> disks.orElseThrow().grow(vm), () -> {});
+            case REVERT -> disks.orElseThrow().revert(vm);
             case MAINTAINED -> cluster.maintain(node);
             default -> cluster.fail(kind, vm, node);
         };

@@ -31,6 +31,11 @@ enum FaultKind {
     PROTECTED("protected", Target.GUEST, 1, 10),
     SWITCHED_OVER("switched-over", Target.GUEST, 1, 1),
     MAINTAINED("maintained", Target.RUNS_IT, 5, 15),
+    SNAPSHOT("snapshot", Target.GUEST, 1, 1),
+    /** Takes a snapshot, lets the guest write, and reverts to it. */
+    REVERT("revert", Target.GUEST, 0, 0),
+    BACKUP("backup", Target.GUEST, 1, 1),
+    GROW("grow", Target.GUEST, 1, 1),
     /** The node goes on with the other of two versions of Belay. */
     UPDATE("update", Target.ANY_NODE, 1, 3),
     /** A new server joins the cluster, and stays. */

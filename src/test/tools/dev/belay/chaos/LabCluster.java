@@ -184,6 +184,11 @@ final class LabCluster implements TestedCluster {
     }
 
     @Override
+    public Optional<DiskActions> diskActions(Recorder recorder) {
+        return Optional.of(new DiskActions(lab, recorder));
+    }
+
+    @Override
     public Mending vacate(String server) {
         var mending = fail(FaultKind.POWER, "", server);
         // Until then a VM may be told to start there, and must wait for its return (safety.md 20).
@@ -278,7 +283,15 @@ final class LabCluster implements TestedCluster {
             }
             case JOIN -> NotDone.attempt(this::takeIn, () -> {});
             case REMOVE -> NotDone.attempt(() -> remove(node), () -> {});
-            case STOPPED, SHUT_DOWN, PROTECTED, SWITCHED_OVER, MAINTAINED ->
+            case STOPPED,
+                    SHUT_DOWN,
+                    PROTECTED,
+                    SWITCHED_OVER,
+                    MAINTAINED,
+                    SNAPSHOT,
+                    REVERT,
+                    BACKUP,
+                    GROW ->
                     throw new IllegalArgumentException(kind.word() + " is an operator action");
         };
     }

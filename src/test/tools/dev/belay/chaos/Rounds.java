@@ -44,7 +44,7 @@ final class Rounds {
         this.recorder = recorder;
         this.patience = patience;
         this.progress = progress;
-        this.breaker = new Breaker(cluster);
+        this.breaker = new Breaker(cluster, cluster.diskActions(recorder));
     }
 
     /** How many faults came to pass. Orders may be refused, and do not count then. */

@@ -66,6 +66,11 @@ interface TestedCluster extends AutoCloseable {
      */
     Mending fail(FaultKind kind, String vm, String node);
 
+    /** Only a lab offers these, because they fill its storage. */
+    default Optional<DiskActions> diskActions(Recorder recorder) {
+        return Optional.empty();
+    }
+
     /** Has an operator empty the server. */
     default Mending maintain(String server) {
         take(server);

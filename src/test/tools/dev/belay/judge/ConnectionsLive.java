@@ -69,7 +69,7 @@ final class ConnectionsLive implements Rule {
     }
 
     private static boolean isPromised(Claim claim, List<Fault> faults) {
-        boolean ofGuest = faults.stream().anyMatch(fault -> fault.of().contains(claim.vm()));
+
         long servers =
                 faults.stream()
                         .filter(fault -> fault.of().isEmpty())
@@ -77,6 +77,14 @@ final class ConnectionsLive implements Rule {
                         .flatMap(fault -> fault.on().stream())
                         .distinct()
                         .count();
+        // A VM has no second copy while its disk grows.
+        var harmless =
+                servers == 0 ? Set.of("snapshot", "backup", "grow") : Set.of("snapshot", "backup");
+        boolean ofGuest =
+                faults.stream()
+                        .anyMatch(fault ->
+                                fault.of().contains(claim.vm())
+                                        && !harmless.contains(fault.kind()));
         return !ofGuest
                 && servers <= 1
                 && (claim.level().equals("SYSTEM")

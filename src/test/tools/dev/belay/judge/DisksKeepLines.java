@@ -34,7 +34,7 @@ final class DisksKeepLines implements Rule {
                                     asked,
                                     history.end(),
                                     found);
-                    judging.acknowledged();
+                    judging.acknowledged(history.reverts());
                     judging.strangers();
                     judging.order();
                 });
@@ -49,14 +49,27 @@ final class DisksKeepLines implements Rule {
             long end,
             List<Violation> found) {
 
-        void acknowledged() {
+        void acknowledged(List<Revert> reverts) {
             for (var question : asked.values()) {
                 question.answer()
                         .filter(answer -> !answer.text().startsWith(FAILED))
                         .ifPresent(answer -> {
                             long number = Long.parseLong(answer.text());
                             var there = lines.getOrDefault(number, "nothing");
-                            if (!there.equals(question.text())) {
+                            boolean isThere = there.equals(question.text());
+                            if (isThere
+                                    && reverts.stream()
+                                            .anyMatch(revert ->
+                                                    revert.mustDiscard(question, answer.at()))) {
+                                report(
+                                        answer.at(),
+                                        "line %d, '%s', survived a revert"
+                                                .formatted(number, there));
+                            }
+                            if (!isThere
+                                    && reverts.stream()
+                                            .noneMatch(revert ->
+                                                    revert.mayDiscard(question, answer.at()))) {
                                 report(
                                         answer.at(),
                                         "line %d was acknowledged as '%s', but the disk has %s"

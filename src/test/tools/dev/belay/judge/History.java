@@ -40,6 +40,7 @@ record History(
         Map<String, Long> had,
         Set<String> blind,
         List<Span> waits,
+        List<Revert> reverts,
         long begin,
         long end) {
 
@@ -136,6 +137,7 @@ record History(
         private final Map<String, Long> had = new HashMap<>();
         private final Set<String> blind = new TreeSet<>();
         private final List<Span> waits = new ArrayList<>();
+        private final Map<String, Revert> reverts = new HashMap<>();
         private long begin = Long.MAX_VALUE;
         private long end = Long.MIN_VALUE;
 
@@ -185,6 +187,12 @@ record History(
                 case "file" -> disks.put(copy(line), new TreeMap<>());
                 case "whole" -> whole.add(copy(line));
                 case "had" -> had.put(line.field("vm"), line.number("lines"));
+                case "revert" ->
+                        reverts.computeIfAbsent(
+                                        line.field("id"),
+                                        _ -> new Revert(line.field("vm"), new HashMap<>()))
+                                .stages()
+                                .put(line.field("stage"), line.at());
                 case "blind" -> blind.add(line.field("vm"));
                 case "who-has" ->
                         calls.computeIfAbsent(line.field("vm"), _ -> new LinkedHashMap<>())
@@ -250,6 +258,7 @@ record History(
                     had,
                     blind,
                     List.copyOf(waits),
+                    List.copyOf(reverts.values()),
                     begin,
                     end);
         }
