@@ -38,6 +38,13 @@ CONF
 }
 conf training 27350
 conf other 27351
+# A restarted node must read its VMs' manifests before it can extend their leases, so it trains on one.
+mkdir -p "$work/run-training/vm/ended/e1"
+cat >"$work/run-training/vm/ended/e1/manifest.json" <<'JSON'
+{"right": {"vm": {"value": "ended"}, "epoch": {"value": 1}, "server": {"value": "training"}, "incarnation": {"value": 1}},
+ "spec": {"name": {"value": "ended"}, "memoryMiB": 64, "disks": [{"name": "root"}], "nics": [{"bridge": "br0"}]},
+ "boot": "earlier", "phase": "ENDED", "nbdPort": 0, "taps": [], "overlays": []}
+JSON
 
 # The flags of the launcher and the lab, and their class path: a cache fits no others.
 export LC_ALL=C
