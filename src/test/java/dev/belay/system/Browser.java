@@ -44,6 +44,7 @@ final class Browser implements AutoCloseable {
             List.of(
                     "--headless",
                     "--disable-gpu",
+                    "--hide-scrollbars",
                     "--disable-quic",
                     "--no-first-run",
                     "--no-proxy-server",

@@ -31,6 +31,7 @@ class FirstDayTest {
             createAVm(machines);
             logInForTheFirstTime(invitation);
             backUpAndRestore(machines);
+            revertWhereTheSnapshotIs(machines);
         }
     }
 
@@ -55,6 +56,7 @@ class FirstDayTest {
                         commandLine: console=ttyS0 quiet panic=-1 no_timer_check tsc=unstable belay.ip=%s/24
                         disks: [{name: data, kind: mirrored, sizeMiB: 64}]
                         nics: [{bridge: br0}]
+                        placement: {prefer: [alpha]}
                         """
                                 .formatted(
                                         System.getenv("BELAY_GUEST_KERNEL"),
@@ -134,6 +136,29 @@ class FirstDayTest {
         await().atMost(Cluster.PATIENCE).until(WEB::answers);
         assertThat(WEB.bootId().orElseThrow()).isNotEqualTo(boot);
         assertThat(WEB.lines()).as("lines on the restored disk").isEqualTo(1);
+    }
+
+    /** Unlike a lab's servers, these machines cannot read each other's snapshots. */
+    private static void revertWhereTheSnapshotIs(Machines machines) throws IOException {
+        awaitProtectedOn(machines, "alpha");
+        machines.run("alpha", "belay vm snapshot web one --wait");
+        assertThat(machines.run("alpha", "belay vm snapshots web"))
+                .contains("bravo")
+                .doesNotContain("alpha");
+        assertThat(WEB.append("after the snapshot")).contains(2L);
+
+        machines.run("alpha", "belay vm revert web one --yes --wait");
+
+        awaitProtectedOn(machines, "bravo");
+        await().atMost(Cluster.PATIENCE).until(WEB::answers);
+        assertThat(WEB.lines()).as("lines on the reverted disk").isEqualTo(1);
+    }
+
+    private static void awaitProtectedOn(Machines machines, String server) {
+        await().atMost(Cluster.PATIENCE)
+                .untilAsserted(() ->
+                        assertThat(machines.run("alpha", "belay vm list"))
+                                .containsPattern(" PROTECTED +" + server));
     }
 
     private static MatchResult find(String pattern, String output) {

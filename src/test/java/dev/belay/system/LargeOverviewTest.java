@@ -7,24 +7,14 @@ import java.nio.file.Path;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The overview of 20 real nodes with 1,000 simulated VMs. It prints how long it takes to appear.
+ * The overview of 20 servers, of which two run, with 1,000 simulated VMs. It prints how long it
+ * takes to appear.
  */
 @Tag("console")
-@EnabledIfSystemProperty(named = "belay.deep", matches = "true")
 class LargeOverviewTest {
-    /** All nodes share this machine, which their usual heartbeats would saturate. */
-    private static final Map<String, Object> SLOW_HEARTBEATS =
-            Map.of(
-                    "pekko.cluster.failure-detector",
-                            "{heartbeat-interval = 10s, acceptable-heartbeat-pause = 60s, expected-response-after = 10s}",
-                    "pekko.cluster.gossip-interval", "1s",
-                    "belay.lease", "{duration = 30s, renew-interval = 5s}",
-                    "belay.journal", "{election-timeout-min = 1s, election-timeout-max = 2s}");
-
     private static final String SHOWN_AT =
             """
             new Promise(function look(done) {
@@ -35,7 +25,7 @@ class LargeOverviewTest {
 
     @Test
     void allServersAndTheFirstVmsAreShown(@TempDir Path directory) throws IOException {
-        try (var cluster = SimulatedCluster.start(SLOW_HEARTBEATS, 20);
+        try (var cluster = SimulatedCluster.start(Map.of(), 18);
                 var browser = new Browser(directory)) {
             var vms = new SimulatedVms(cluster);
             vms.create(800, false);
@@ -51,7 +41,7 @@ class LargeOverviewTest {
                                 .asLong());
             }
 
-            browser.awaitText(".map", "server20", "100 of 1000 VMs");
+            browser.awaitText(".map", "absent18", "100 of 1000 VMs");
             browser.photograph("large");
         }
     }

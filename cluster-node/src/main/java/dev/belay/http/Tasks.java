@@ -40,10 +40,12 @@ public final class Tasks {
     }
 
     /**
+     * @param operation the ID of the API operation that does such work
      * @param message its warnings, or why it failed
      */
     public record Task(
             long id,
+            String operation,
             String title,
             Optional<VmName> vm,
             Instant startedAt,
@@ -55,6 +57,7 @@ public final class Tasks {
                     more.map(one -> message.isEmpty() ? one : message + " " + one).orElse(message);
             return new Task(
                     id,
+                    operation,
                     title,
                     vm,
                     startedAt,
@@ -81,7 +84,7 @@ public final class Tasks {
      */
     public HttpResponse answer(
             HttpRequest request, String title, Optional<VmName> vm, Source<ByteString, ?> lines) {
-        var tracked = track(title, vm, lines);
+        var tracked = track(RouteTable.find(request).orElseThrow().id(), title, vm, lines);
         if (request.getHeader("Prefer")
                 .filter(header -> header.value().contains("respond-async"))
                 .isEmpty()) {
@@ -97,11 +100,21 @@ public final class Tasks {
 
     /** Returns the same lines. While they flow, they are a task. */
     public Source<ByteString, Task> track(
-            String title, Optional<VmName> vm, Source<ByteString, ?> lines) {
+            String operation, String title, Optional<VmName> vm, Source<ByteString, ?> lines) {
         long id = nextId();
         return lines.viaMat(KillSwitches.single(), Keep.right())
                 .mapMaterializedValue(end ->
-                        begin(new Task(id, title, vm, Instant.now(), State.RUNNING, 0, ""), end))
+                        begin(
+                                new Task(
+                                        id,
+                                        operation,
+                                        title,
+                                        vm,
+                                        Instant.now(),
+                                        State.RUNNING,
+                                        0,
+                                        ""),
+                                end))
                 .map(line -> {
                     hear(id, line);
                     return line;

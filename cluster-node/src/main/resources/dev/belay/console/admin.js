@@ -17,7 +17,7 @@ export function view(/** @type {Page & {tasks: Task[]}} */ { overview, me, tasks
     ${headline('quiet', '≡', 'Administration', me.end ? `You are logged in as ${me.name}, with the role ${me.role.toLowerCase()}.` : 'You are not logged in as a user.')}
     <p class="actions">${me.end ? changePassword() : nothing} ${isAdmin ? addServer() : nothing} ${operatesAllVms(me) ? testAlerts(overview.node) : nothing}</p>
     ${operatesAllVms(me) ? html`<section id="spread"><h2>Rebalance VMs</h2>
-      ${currentTasks(tasks.filter((task) => !task.vm), me)} ${loaded('spread', spread)}</section>` : nothing}
+      ${currentTasks(tasks.filter((task) => task.operation === 'spread'), me)} ${loaded('spread', spread)}</section>` : nothing}
     ${isAdmin ? html`${users()} ${tokens()}` : nothing}`;
 }
 

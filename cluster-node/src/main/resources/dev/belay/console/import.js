@@ -29,9 +29,9 @@ export const view = (/** @type {Page & {tasks: Task[]}} */ { overview, me, tasks
     </div>
     <div role="status">${refusal(state.problem)} ${state.vms?.map(({ file: { name }, summary, warnings }) => html`
       <pre>${summary.join('\n')}</pre> ${warnings.map((warning) => html`<p class="concern warn">${warning}</p>`)}
-      ${overview.vms.some((vm) => vm.name === name) ? html`<p><a href="#/vm/${name}">Open ${name}</a></p>` : nothing}`)}</div>
+      ${overview.vms.some((vm) => vm.name === name) ? html`<p class="actions"><a class="button" href="#/vm/${name}">Open ${name}</a></p>` : nothing}`)}</div>
   </form>`)}
-  ${currentTasks(tasks.filter((task) => !task.vm), me)}`;
+  ${currentTasks(tasks.filter((task) => task.operation === 'importVms'), me)}`;
 
 /** An import is previewed too, so that its warnings are shown. */
 async function submit(/** @type {SubmitEvent} */ event) {

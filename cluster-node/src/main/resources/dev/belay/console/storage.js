@@ -20,7 +20,7 @@ export const view = (/** @type {Page & {tasks: Task[]}} */ { overview, me, tasks
   <section id="images"><h2>Images</h2>
     ${operatesAllVms(me) ? onServer(overview, html`<p class="actions">${uploadButton()} ${download()}</p>`) : nothing}
     ${uploadStatus()}
-    ${currentTasks(tasks.filter((task) => !task.vm), me)}
+    ${currentTasks(tasks.filter((task) => ['addImage', 'uploadImage'].includes(task.operation)), me)}
     ${loaded('images', (/** @type {Image[]} */ images) => items(images.map((image) => imageItem(image, me)), 'No images yet.'))}
   </section>
   <h2>Disk space</h2>

@@ -23,8 +23,7 @@ export function view({ overview: { nodes, vms }, me, vm, failovers, tasks, plans
     ${headline(tone, sign, `${name} is ${word}`, vm.explanation)}
     <p class="actions">${mayOrder(me) ? html`${orders(vm, nodes)} ${change(vm)}` : nothing}
       ${mayOrder(me) && vm.screen && vm.primary ? html`<a class="button" href="#/screen/${name}">Screen</a>` : nothing}
-      <a class="button" href="#/terminal/${name}">Serial console</a>
-      <a class="button" href="#/activity/${name}">Events</a></p>
+      <a class="button" href="#/terminal/${name}">Serial console</a></p>
     ${map(nodes.map((node) => ({ ...node, ifItDies: null })), [line])}
     <h2>Configuration</h2>
     <dl>
@@ -40,7 +39,8 @@ export function view({ overview: { nodes, vms }, me, vm, failovers, tasks, plans
     ${backups(vm, me, tasks, plans)}
     ${load(`vms/${name}`)}
     <h2>Failovers and migrations</h2>
-    ${failovers?.length ? failovers.toReversed().map(timeline) : html`<p class="soft">No failovers or migrations.</p>`}`;
+    ${failovers?.length ? failovers.toReversed().map(timeline) : html`<p class="soft">No failovers or migrations.</p>`}
+    <p class="actions"><a class="button" href="#/activity/${name}">Events of ${name}</a></p>`;
 }
 
 function orders({ name, desired, state, level, primary, secondary }, nodes) {

@@ -1691,9 +1691,10 @@ components:
         why: {type: string}
     Task:
       type: object
-      required: [id, title, vm, startedAt, state, percent, message]
+      required: [id, operation, title, vm, startedAt, state, percent, message]
       properties:
         id: {type: integer, format: int64}
+        operation: {type: string, description: The operationId of the request that starts such a task}
         title: {type: string}
         vm: {type: string, nullable: true}
         startedAt: {type: string, format: date-time}

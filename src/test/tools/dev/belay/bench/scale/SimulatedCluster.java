@@ -20,6 +20,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Two servers and a witness, each a process of its own on a loopback address of its own. Needs no
@@ -39,9 +40,10 @@ public final class SimulatedCluster implements AutoCloseable {
     private final Map<String, String> addresses = new LinkedHashMap<>();
     private final Map<String, NodeProcess> nodes = new ConcurrentSkipListMap<>();
     private final Map<String, Object> settings;
+    private final Map<String, String> absent = new LinkedHashMap<>();
     private volatile boolean closed;
 
-    private SimulatedCluster(Path folder, Map<String, Object> settings, int servers) {
+    private SimulatedCluster(Path folder, Map<String, Object> settings, int absentServers) {
         this.folder = folder;
         this.settings = settings;
         // The addresses are taken from 127.0.0.0/8 by this process's number, so that two clusters
@@ -51,8 +53,8 @@ public final class SimulatedCluster implements AutoCloseable {
         addresses.put("alpha", network + 1);
         addresses.put("beta", network + 2);
         addresses.put(WITNESS, network + 3);
-        for (int k = SERVERS.size() + 1; k <= servers; k++) {
-            addresses.put("server" + k, network + (k + 1));
+        for (int k = 1; k <= absentServers; k++) {
+            absent.put("absent" + k, network + (3 + k));
         }
     }
 
@@ -62,23 +64,17 @@ public final class SimulatedCluster implements AutoCloseable {
      * @param settings of every node, by their keys
      */
     public static SimulatedCluster start(Map<String, Object> settings) {
-        return start(settings, SERVERS.size());
+        return start(settings, 0);
     }
 
-    /** The servers beyond the first two do not vote. */
-    public static SimulatedCluster start(Map<String, Object> settings, int servers) {
+    /** Also configures servers that never start. Two cores can run only about ten nodes. */
+    public static SimulatedCluster start(Map<String, Object> settings, int absentServers) {
         try {
             var cluster =
                     new SimulatedCluster(
-                            Files.createTempDirectory("belay-scale"), settings, servers);
+                            Files.createTempDirectory("belay-scale"), settings, absentServers);
             try {
-                for (var name : cluster.names()) {
-                    cluster.start(name);
-                    // Many JVMs that start together would starve each other.
-                    if (!SERVERS.contains(name)) {
-                        await(name + " to be ready", () -> cluster.isReady(name));
-                    }
-                }
+                cluster.addresses.keySet().forEach(cluster::start);
                 cluster.awaitReady();
                 return cluster;
             } catch (RuntimeException e) {
@@ -203,7 +199,7 @@ public final class SimulatedCluster implements AutoCloseable {
     private Path config(String self) {
         var home = folder.resolve(self);
         var all =
-                addresses.entrySet().stream()
+                Stream.concat(addresses.entrySet().stream(), absent.entrySet().stream())
                         .map(node ->
                                 "{ name = %s, address = %s, role = %s, voter = %s }"
                                         .formatted(
@@ -212,8 +208,7 @@ public final class SimulatedCluster implements AutoCloseable {
                                                 node.getKey().equals(WITNESS)
                                                         ? "witness"
                                                         : "server",
-                                                node.getKey().equals(WITNESS)
-                                                        || SERVERS.contains(node.getKey())))
+                                                addresses.containsKey(node.getKey())))
                         .collect(Collectors.joining(", "));
         var text =
                 """

@@ -48,6 +48,7 @@ public final class BackupFeature {
                                     ? new Reply.Done<>(
                                             new GuestStreams(
                                                     tasks.track(
+                                                                    "backUpVm",
                                                                     "Scheduled backup of " + name,
                                                                     Optional.of(name),
                                                                     lines.fromGuest())

@@ -15,6 +15,7 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.CdromSpec;
+import dev.belay.model.DiskSpec;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.VmSpec;
 import java.util.ArrayList;
@@ -133,7 +134,12 @@ final class VmChanges {
         var fields = new ArrayList<String>();
         add(fields, "memory", now.memoryMiB() == wish.memoryMiB());
         add(fields, "CPUs", now.cpus() == wish.cpus());
-        add(fields, "disks", DiskGrowth.onlyGrows(now, wish));
+        add(
+                fields,
+                now.disks().stream().anyMatch(DiskSpec::fastPath)
+                        ? "disks (fastPath disks cannot grow online)"
+                        : "disks",
+                DiskGrowth.onlyGrows(now, wish));
         add(fields, "NICs", now.nics().equals(wish.nics()));
         add(fields, "kernel", now.boot().equals(wish.boot()));
         add(fields, "shutdown timeout", now.shutdown().seconds() == wish.shutdown().seconds());
