@@ -150,7 +150,8 @@ public final class VmRecovery {
     static VmSteps stopped(VmSteps steps, Stopping was, String detail, boolean neverRan) {
         var right = was.right();
         boolean unwanted = was.vm().desired() == Desired.STOPPED || was.vm().deleting();
-        boolean asked = was.elsewhere() && !was.kill();
+        // Belay begins a failover before it stops a VM itself. Without one, this is a reboot.
+        boolean asked = was.elsewhere() ? !was.kill() : was.vm().failover().isEmpty();
         steps.step("stopped on " + right.server())
                 .add(end(steps, right, detail, !unwanted && !asked, neverRan));
         endMirror(steps, right, "the VM has stopped");

@@ -444,4 +444,18 @@ class VmChangesTest {
         assertThat(refusal(new Stopped(vm), new VmInput.Revert(vm.spec(), vm.spec())))
                 .contains("local disk");
     }
+
+    @Test
+    void aResetIsNoFailure() {
+        var rebooting =
+                take(
+                        take(new VmState.Running(copied(), Samples.RIGHT), new VmInput.Stop(true)),
+                        new VmInput.Start());
+
+        var next =
+                take(rebooting, new VmInput.ReplicaGone(Samples.RIGHT, VmInput.Cause.STOPPED, ""));
+
+        assertThat(next).isInstanceOf(VmState.Starting.class);
+        assertThat(VmLife.vm(next).failures()).isZero();
+    }
 }
