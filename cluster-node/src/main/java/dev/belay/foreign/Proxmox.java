@@ -55,7 +55,9 @@ final class Proxmox {
             var key = KEY.matcher(line);
             if (key.lookingAt()) {
                 conf.settings.put(key.group(1), line.substring(key.end()).strip());
-            } else if (!line.isEmpty() && !line.startsWith("#")) {
+            } else if (line.startsWith("#")) {
+                conf.settings.put("description", line);
+            } else if (!line.isEmpty()) {
                 throw Draft.badLine(number, line);
             }
         }
@@ -122,6 +124,12 @@ final class Proxmox {
         vm.warnIf(settings.containsKey("parent"), LeftBehind.SNAPSHOTS);
         vm.warnIf(settings.containsKey("vmstate"), LeftBehind.SAVED_MEMORY);
         vm.warnIf(settings.containsKey("args"), "The QEMU arguments in args are not imported.");
+        vm.warnIf(
+                settings.keySet().stream().anyMatch(key -> key.startsWith("unused")),
+                "Unused (detached) disks are not imported.");
+        vm.warnIf(
+                Stream.of("description", "tags", "startup").anyMatch(settings::containsKey),
+                "Notes, tags and the start order are not imported. Set them with belay vm change.");
         return vm.finish();
     }
 
@@ -207,6 +215,10 @@ final class Proxmox {
                         first(options.get("macaddr"), options.get(model)),
                         model,
                         options.get("tag"));
+        vm.warnIf(
+                isTrue(options.get("firewall")),
+                "The Proxmox firewall rules of %s are not imported. Belay does not filter guest traffic."
+                        .formatted(nic));
         var trunks = options.get("trunks");
         vm.warnIf(!trunks.isEmpty(), LeftBehind.trunk(nic, trunks.replace(";", ", ")));
         vm.warnIf(isTrue(options.get("link_down")), LeftBehind.disconnected(nic));

@@ -91,4 +91,14 @@ class ProxmoxTest {
     void aContainerIsRefused() {
         assertThat(refusal("arch: amd64\nmemory: 512\nrootfs: tank:a\n")).contains("container");
     }
+
+    @Test
+    void settingsThatStayBehindAreNamed() {
+        assertThat(
+                        String.join(
+                                " ",
+                                only("#Mail\nunused0: a:b\nnet0: virtio,bridge=vmbr0,firewall=1\n")
+                                        .warnings()))
+                .contains("Unused", "Notes", "firewall rules of nic1");
+    }
 }
