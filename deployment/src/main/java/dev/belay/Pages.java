@@ -51,7 +51,7 @@ public final class Pages {
                 return
               fi
               mapfile -t COMPREPLY < <(timeout 5 "${COMP_WORDS[0]}" "$group" list 2>/dev/null |
-                awk -v word="$word" 'NR > 1 && $1 ~ /^[A-Za-z0-9._-]+$/ && substr($1, 1, length(word)) == word { print $1 }')
+                awk -v word="$word" 'isTable && $1 ~ /^[A-Za-z0-9._-]+$/ && substr($1, 1, length(word)) == word { print $1 } $1 == "NAME" { isTable = 1 }')
             }
             complete -F _complete_belay_names -o default belay
             """;

@@ -66,7 +66,8 @@ public final class CliCommands {
         var words = new ArrayList<>(List.of(typed));
         if (words.size() > 1
                 && words.getFirst().equals("node")
-                && Set.of("list", "ls", "show", "add", "remove", "rm").contains(words.get(1))) {
+                && Set.of("list", "ls", "show", "load", "add", "remove", "rm")
+                        .contains(words.get(1))) {
             words.set(0, "server");
         }
         if (words.size() > 1

@@ -5,6 +5,7 @@ import dev.belay.input.Progress;
 import dev.belay.input.StepNews;
 import dev.belay.model.VmName;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -110,7 +111,7 @@ public final class Tasks {
                                         operation,
                                         title,
                                         vm,
-                                        Instant.now(),
+                                        Instant.now().truncatedTo(ChronoUnit.SECONDS),
                                         State.RUNNING,
                                         0,
                                         ""),

@@ -28,7 +28,12 @@ public final class LoadTable {
                                         "time",
                                         Instant.ofEpochSecond(sample.path("at").asLong())
                                                 .toString())
-                                .put("cpu", sample.path("cpuPercent").asText() + "%")
+                                .put(
+                                        "cpu",
+                                        String.format(
+                                                Locale.ROOT,
+                                                "%.1f%%",
+                                                sample.path("cpuPercent").asDouble()))
                                 .put("memory", size(sample, "memoryBytes"))
                                 .put("read", size(sample, "diskReadBytes") + "/s")
                                 .put("written", size(sample, "diskWriteBytes") + "/s")

@@ -125,6 +125,9 @@ final class SnapshotCommands {
         } else {
             rows.forEach(row ->
                     ((ObjectNode) row)
+                            .put(
+                                    "created",
+                                    row.path("created").asText().replaceFirst("\\.\\d+", ""))
                             .put("sizeMiB", Math.ceilDiv(row.path("bytes").asLong(), 1 << 20))
                             .put("type", row.hasNonNull("parent") ? "incremental" : "full"));
             Table.print(
@@ -201,7 +204,7 @@ final class SnapshotCommands {
             name = "clone",
             description = {
                 "Create a stopped copy of a VM, with new MAC addresses and a new UUID.",
-                "The original keeps running. Without --from, this takes a snapshot named clone-<new-name>."
+                "The original keeps running. Without --from, this takes a snapshot named clone-<new-name>-<time>."
             },
             mixinStandardHelpOptions = true)
     static final class Clone extends VmSubcommand {

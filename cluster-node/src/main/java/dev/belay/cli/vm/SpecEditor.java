@@ -1,9 +1,12 @@
 package dev.belay.cli.vm;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
+import dev.belay.spec.SpecFields;
 import java.io.Console;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,11 +21,17 @@ final class SpecEditor {
     }
 
     static void edit(Session session, String name) throws IOException, InterruptedException {
+        var vm = session.client().get(ApiPaths.vm(name)).body();
+        var yaml = new YAMLMapper();
+        // The API accepts its own output, which it recognizes by these three fields.
+        var status = vm.<ObjectNode>deepCopy().retain("state", "epoch", "explanation");
         var shown =
-                new YAMLMapper().writeValueAsString(session.client().get(ApiPaths.vm(name)).body());
+                yaml.writeValueAsString(settings(vm))
+                        + yaml.writeValueAsString(status)
+                                .replaceFirst("---", "# Status. Leave these fields as they are.");
         var file = Files.writeString(Files.createTempFile("belay-vm-", ".yaml"), shown);
         // The variable may contain options, as it does for git.
-        int status =
+        int exit =
                 new ProcessBuilder(
                                 "sh",
                                 "-c",
@@ -32,22 +41,38 @@ final class SpecEditor {
                         .inheritIO()
                         .start()
                         .waitFor();
-        if (status != 0 || Files.readString(file).equals(shown)) {
+        var kept =
+                "Your edits are in %1$s. Review them, then run: belay vm change %2$s -f %1$s"
+                        .formatted(file, name);
+        if (exit != 0) {
+            throw new CliException(
+                    "The editor ($EDITOR) exited with code %d. Nothing was changed."
+                            .formatted(exit),
+                    kept);
+        }
+        if (Files.readString(file).equals(shown)) {
             Files.delete(file);
             session.println("Nothing was changed.");
             return;
         }
         try {
+            if (!settings(session.client().get(ApiPaths.vm(name)).body()).equals(settings(vm))) {
+                throw new CliException(
+                        "Someone else changed the VM while you were editing. Nothing was changed.",
+                        kept);
+            }
             var answer =
                     session.client().send("PUT", ApiPaths.vm(name), SpecFile.read(file.toString()));
             Files.delete(file);
             VmOutput.warn(session, answer.body());
             VmOutput.tell(session, answer);
         } catch (CliException e) {
-            throw new CliException(
-                    String.valueOf(e.getMessage()),
-                    "Your edits are in %1$s. Apply them with: belay vm change -f %1$s"
-                            .formatted(file));
+            throw new CliException(String.valueOf(e.getMessage()), kept);
         }
+    }
+
+    private static ObjectNode settings(JsonNode vm) {
+        return vm.<ObjectNode>deepCopy()
+                .remove(SpecFields.STATUS.stream().filter(field -> !field.equals("name")).toList());
     }
 }

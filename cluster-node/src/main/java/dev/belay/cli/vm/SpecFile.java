@@ -51,7 +51,8 @@ final class SpecFile {
             return new Content(type, Files.readAllBytes(Path.of(file)));
         } catch (NoSuchFileException e) {
             throw new CliException(
-                    "File not found: " + file + ".", "For the file format: belay vm create --help");
+                    "File not found: " + file + ".",
+                    "To create a VM without a file, add --memory. For the file format: belay vm create --help");
         } catch (IOException e) {
             throw new CliException(
                     "Cannot read %s: %s.".formatted(file, e.getMessage()),

@@ -26,6 +26,7 @@ import dev.belay.server.GuestStreams;
 import dev.belay.server.ServerDesk;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
@@ -188,7 +189,12 @@ record SnapshotResource(ApiContext api, BackupResource backups, BackupCatalog ca
                 query.text("from")
                         .map(from -> restorer.requireIdle(vm).thenCompose(_ -> verify(vm, from)))
                         .orElseGet(() ->
-                                take(vm, "clone-" + copy)
+                                take(
+                                                vm,
+                                                "clone-%s-%d"
+                                                        .formatted(
+                                                                copy,
+                                                                Instant.now().getEpochSecond()))
                                         .thenApply(lines ->
                                                 Tasks.then(
                                                         lines,

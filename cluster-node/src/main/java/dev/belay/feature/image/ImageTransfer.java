@@ -163,7 +163,7 @@ public final class ImageTransfer {
                 }
                 boolean isSecure = address.getScheme().equals("https");
                 address =
-                        webAddress(address.resolve(location).toString())
+                        webAddress(address.resolve(location.replace(" ", "%20")).toString())
                                 .filter(next -> !isSecure || next.getScheme().equals("https"))
                                 .orElseThrow(() ->
                                         new IOException(

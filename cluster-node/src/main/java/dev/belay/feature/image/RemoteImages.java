@@ -1,6 +1,7 @@
 package dev.belay.feature.image;
 
 import dev.belay.decision.access.Asked;
+import dev.belay.entity.Reply;
 import dev.belay.http.Carrier;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
@@ -86,6 +87,7 @@ record RemoteImages(ImageResource.Importer importer, Optional<ImageTransfer> tra
 
     private CompletionStage<Source<ByteString, ?>> add(String name, Path file, Asked by) {
         return importer.add(name, file.toString(), by)
+                .thenApply(begun -> withoutPath(begun, file))
                 .thenApply(begun ->
                         Carrier.done(
                                         begun,
@@ -107,5 +109,16 @@ record RemoteImages(ImageResource.Importer importer, Optional<ImageTransfer> tra
                         Problem.Code.CONFLICT,
                         "This node is a witness and does not store images. Nothing was changed.",
                         "Use the web console or API of a server."));
+    }
+
+    /** The temporary file is gone when the user reads a refusal, so no command can repair it. */
+    private static Reply<GuestStreams> withoutPath(Reply<GuestStreams> reply, Path file) {
+        return reply instanceof Reply.Refused<GuestStreams>(_, var why)
+                ? Reply.conflict(
+                        why.replaceFirst(
+                                        " On this server, run: .*",
+                                        " Provide an uncompressed ISO or disk image.")
+                                .replace(file.toString(), "'" + file.getFileName() + "'"))
+                : reply;
     }
 }

@@ -144,4 +144,18 @@ class ImageTransferTest {
         assertThat(download("/moved")).contains("\"done\":true");
         assertThat(added).containsExactly((long) CONTENT.length());
     }
+
+    @Test
+    void aRefusalDoesNotNameTheTemporaryFile() {
+        assertThat(
+                        node.send(
+                                        "POST",
+                                        PATH + "/a.txt/upload",
+                                        "application/octet-stream",
+                                        "text")
+                                .body()
+                                .path("detail")
+                                .asText())
+                .contains("file 'a.txt' is");
+    }
 }
