@@ -31,13 +31,13 @@ import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.decision.vm.state.Refusal;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.BackingOff;
 import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
-import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.Desired;
 import dev.belay.model.RunRight;
@@ -63,6 +63,11 @@ class VmRecoveryTest {
 
     private static VmInput gone(Cause cause) {
         return new VmInput.ReplicaGone(RIGHT, cause, "detail");
+    }
+
+    private static VmState panicked(Vm vm) {
+        var running = new Running(vm, RIGHT);
+        return after(running, hears(running, new VmInput.GuestPanicked(RIGHT)).events());
     }
 
     private static VmInput lost() {
@@ -187,11 +192,11 @@ class VmRecoveryTest {
 
         @Test
         void aPanickedGuestStartsHereAtOnceAndTheNextTimeAfterAPause() {
-            var first = new Stopping(wanted(), RIGHT, true, false);
+            var first = panicked(wanted());
             assertThat(hears(first, gone(Cause.STOPPED)).actions())
                     .containsExactly(new VmAction.StartReplica(NEXT, SPEC, Past.NONE));
 
-            var second = new Stopping(wanted().failed(1), RIGHT, true, false);
+            var second = panicked(wanted().failed(1));
             assertThat(hears(second, gone(Cause.STOPPED)).actions())
                     .containsExactly(new VmAction.WakeAfter(Duration.ofSeconds(1), E7));
         }
