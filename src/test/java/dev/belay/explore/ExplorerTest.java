@@ -100,7 +100,7 @@ class ExplorerTest {
                     Map.entry(Rule.LEASE_FROM_SENDING, 36L),
                     Map.entry(Rule.ADOPTION_EXTENDS_NOTHING, 35L),
                     Map.entry(Rule.GATE, 36L),
-                    Map.entry(Rule.LEASE_BEFORE_START, 529L),
+                    Map.entry(Rule.LEASE_BEFORE_START, 1783L),
                     Map.entry(Rule.RIGHT_INCARNATION, 3487L),
                     Map.entry(Rule.WAIT_FOR_THE_LEASE, 9L),
                     Map.entry(Rule.WAIT_FROM_THE_COMMIT, 307L),
