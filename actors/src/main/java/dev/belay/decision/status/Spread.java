@@ -25,7 +25,7 @@ import java.util.Optional;
  */
 public final class Spread {
     /** Each move takes minutes, so a longer plan would be out of date before its end. */
-    private static final int MAX_MOVES = 50;
+    public static final int MAX_MOVES = 50;
 
     public record Move(VmName vm, ServerName from, ServerName to, String why) {}
 

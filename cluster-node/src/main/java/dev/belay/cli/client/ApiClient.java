@@ -263,16 +263,7 @@ public final class ApiClient implements AutoCloseable {
 
     /** Starts long work that continues without this client. The answer is its task. */
     public Answer startTask(String path) throws IOException, InterruptedException {
-        var request =
-                HttpRequest.newBuilder(
-                                request(
-                                        URI.create(url(responding(), path)),
-                                        "POST",
-                                        Optional.empty(),
-                                        ANSWER,
-                                        token),
-                                (_, _) -> true)
-                        .header("Prefer", "respond-async");
+        var request = post(path, ANSWER).header("Prefer", "respond-async");
         return good(answer(http.send(request.build(), BodyHandlers.ofString())));
     }
 
@@ -280,14 +271,7 @@ public final class ApiClient implements AutoCloseable {
     public BufferedReader upload(String path, InputStream body, long length)
             throws IOException, InterruptedException {
         var request =
-                HttpRequest.newBuilder(
-                                request(
-                                        URI.create(url(responding(), path)),
-                                        "POST",
-                                        Optional.empty(),
-                                        ENDLESS,
-                                        token),
-                                (_, _) -> true)
+                post(path, ENDLESS)
                         .header("Content-Type", "application/octet-stream")
                         .POST(
                                 BodyPublishers.fromPublisher(
@@ -295,9 +279,12 @@ public final class ApiClient implements AutoCloseable {
         return lines(http.send(request.build(), BodyHandlers.ofInputStream()));
     }
 
-    private URI responding() throws InterruptedException {
+    /** Finds a node that responds first, because these requests cannot be repeated. */
+    private HttpRequest.Builder post(String path, Duration time) throws InterruptedException {
         get("/session");
-        return nodes.getFirst();
+        var uri = URI.create(url(nodes.getFirst(), path));
+        return HttpRequest.newBuilder(
+                request(uri, "POST", Optional.empty(), time, token), (_, _) -> true);
     }
 
     private <T> HttpResponse<T> send(

@@ -31,7 +31,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /spread}: proposes live migrations, and makes them one at a time. */
 record SpreadResource(ApiContext api) implements Resource {
-    private static final int MAX_MOVES = 50;
+
     private static final Duration POLL = Duration.ofMillis(250);
     private static final Duration TO_BEGIN = Duration.ofSeconds(30);
 
@@ -64,7 +64,7 @@ record SpreadResource(ApiContext api) implements Resource {
                         fields ->
                                 fields.list(
                                         "moves",
-                                        MAX_MOVES,
+                                        Spread.MAX_MOVES,
                                         element ->
                                                 fields.object(element)
                                                         .map(move -> {
