@@ -35,15 +35,18 @@ public final class BackupChain {
 
     /**
      * Returns the names of the backups that are based on each one. Unfinished, renamed and foreign
-     * ones count, too.
+     * ones count, too. Fails if it cannot be determined for a backup of this VM.
      */
-    static Map<String, Set<String>> children(Path target) throws IOException {
+    static Map<String, Set<String>> children(Path target, String vm) throws IOException {
         var children = new HashMap<String, Set<String>>();
         for (var backup : BackupDirectory.in(target)) {
-            backup.parent()
-                    .ifPresent(parent ->
-                            children.computeIfAbsent(parent.name(), _ -> new HashSet<>())
-                                    .add(backup.name()));
+            var manifest = backup.manifest();
+            var parents =
+                    manifest.isEmpty() && backup.vm().equals(vm)
+                            ? backup.backingDirectories()
+                            : manifest.flatMap(BackupManifest::parent).stream().toList();
+            parents.forEach(parent ->
+                    children.computeIfAbsent(parent, _ -> new HashSet<>()).add(backup.name()));
         }
         return children;
     }
@@ -54,8 +57,9 @@ public final class BackupChain {
 
     /** Deletes a backup, or hides it until no other one depends on it. */
     public static void remove(BackupDirectory backup) throws IOException {
+        var children = children(backup.path().resolveSibling(""), backup.vm());
         DurableFile.write(backup.path().resolve(REMOVED), "");
-        deleteRemoved(backup, children(backup.path().resolveSibling("")));
+        deleteRemoved(backup, children);
     }
 
     /** Deletes this backup and then its ancestors, as far as they are removed and not needed. */

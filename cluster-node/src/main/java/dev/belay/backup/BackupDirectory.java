@@ -8,10 +8,13 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Matcher;
@@ -29,6 +32,8 @@ public record BackupDirectory(Path path) {
     private static final long MIB = 1024 * 1024;
     private static final int QCOW_MAGIC = 0x514649fb;
     private static final int QCOW_SIZE_AT = 24;
+    private static final int QCOW_HEADER_BYTES = 4096;
+    private static final Pattern BACKING_FILE = Pattern.compile("\\.\\./([A-Za-z0-9.-]+)/");
     private static final Pattern FILE_NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9.-]{0,99}");
     private static final Pattern BACKUP_NAME = Pattern.compile("(.+)-\\d{8}-\\d{6}(-\\d+)?");
     private static final ObjectMapper JSON =
@@ -86,6 +91,27 @@ public record BackupDirectory(Path path) {
         return manifest()
                 .flatMap(BackupManifest::parent)
                 .map(name -> new BackupDirectory(path.resolveSibling(name)));
+    }
+
+    /** Returns the backups that the images' headers name, for when the manifest is unreadable. */
+    List<String> backingDirectories() throws IOException {
+        var names = new ArrayList<String>();
+        for (var name : files()) {
+            var image = path.resolve(name);
+            if (name.endsWith(".qcow2")
+                    && Files.readAttributes(image, BasicFileAttributes.class).isRegularFile()) {
+                try (var in = Files.newInputStream(image)) {
+                    BACKING_FILE
+                            .matcher(
+                                    new String(
+                                            in.readNBytes(QCOW_HEADER_BYTES),
+                                            StandardCharsets.ISO_8859_1))
+                            .results()
+                            .forEach(found -> names.add(found.group(1)));
+                }
+            }
+        }
+        return names;
     }
 
     public Optional<BackupManifest.Origin> origin() {

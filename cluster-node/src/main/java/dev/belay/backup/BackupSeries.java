@@ -164,7 +164,7 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
                                 newest.series().equals(BackupOptions.DAILY.series())
                                         && content(old.backup()).equals(content))
                         .collect(Collectors.toSet());
-        var children = BackupChain.children(target);
+        var children = BackupChain.children(target, vm);
         // Newest first, so that an interruption leaves no backup without its parent.
         for (var old :
                 Retention.expired(older, keep, duplicates::contains, Member::sequence).stream()

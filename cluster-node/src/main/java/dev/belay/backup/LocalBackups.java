@@ -105,6 +105,11 @@ public final class LocalBackups implements BackupStore {
                             var backup = new BackupDirectory(Path.of(folder));
                             if (backup.manifest().isPresent()) {
                                 BackupChain.remove(backup);
+                            } else if (backup.hasManifest()) {
+                                throw new IOException(
+                                        "Cannot read the manifest of "
+                                                + folder
+                                                + ". Nothing was removed.");
                             }
                             return folder;
                         })

@@ -1,10 +1,12 @@
 package dev.belay.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -72,5 +74,29 @@ class BackupChainTest {
                 .contains("web-1");
         assertThat(save(3, 0)).get().asString().contains("web-1", "full backup");
         assertThat(backup(3).parent()).isEmpty();
+    }
+
+    @Test
+    void anUnreadableManifestDoesNotCostABackupItsParent() throws IOException {
+        save(1, 0);
+        save(2, 0);
+        Files.writeString(
+                backup(2).path().resolve("root.qcow2"),
+                "../web-1/root.qcow2",
+                StandardOpenOption.APPEND);
+        Files.writeString(backup(2).path().resolve(BackupDirectory.MANIFEST), "{");
+
+        save(3, 1);
+        save(4, 1);
+        BackupChain.remove(backup(1));
+
+        assertThat(backup(1).path()).exists();
+        assertThat(backup(3).path()).doesNotExist();
+        assertThatThrownBy(() ->
+                        new LocalBackups()
+                                .remove(backup(2).path().toString())
+                                .toCompletableFuture()
+                                .join())
+                .hasMessageContaining("Nothing was removed");
     }
 }

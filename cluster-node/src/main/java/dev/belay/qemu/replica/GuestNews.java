@@ -103,6 +103,11 @@ final class GuestNews {
                     trouble.reset();
                 }
             }
+            case "RESUME" -> {
+                if (listener != null && listener.isInLockstep() && !listener.isHeard()) {
+                    trouble.forget();
+                }
+            }
             case "SHUTDOWN" -> {
                 if (data.path("reason").asText().equals("guest-shutdown")) {
                     switchedOff();

@@ -47,6 +47,9 @@ final class GuestTrouble {
     /** What was told of resets that go on: one trouble, one text. Guarded by this. */
     private Optional<String> restarts = Optional.empty();
 
+    /** The console log's length at the last {@link #forget}. */
+    private volatile long forgottenAt = -1;
+
     /**
      * @param nanos as System.nanoTime
      */
@@ -67,10 +70,18 @@ final class GuestTrouble {
         }
     }
 
+    /** Discards what was seen so far: a checkpoint has replaced this secondary's state. */
+    synchronized void forget() {
+        resets.clear();
+        forgottenAt = console.toFile().length();
+    }
+
     /** For people; empty: it is well, for all that is known. */
     Optional<String> now() {
         var restarting = restarts();
-        return restarting.isPresent() ? restarting : panic();
+        return restarting.isPresent() || console.toFile().length() == forgottenAt
+                ? restarting
+                : panic();
     }
 
     private synchronized Optional<String> restarts() {

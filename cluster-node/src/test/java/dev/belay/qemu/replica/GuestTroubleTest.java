@@ -133,4 +133,17 @@ class GuestTroubleTest {
         assertThat(told).isPresent();
         assertThat(trouble.now()).isEqualTo(told);
     }
+
+    @Test
+    void aCheckpointDiscardsWhatOnlyTheSecondaryDid() throws IOException {
+        says(PANIC);
+        resets(GuestTrouble.OFTEN);
+        assertThat(trouble.now()).isPresent();
+
+        trouble.forget();
+        assertThat(trouble.now()).isEmpty();
+
+        says(PANIC);
+        assertThat(trouble.now()).get().asString().contains("halted");
+    }
 }
