@@ -15,6 +15,7 @@
 
 #define _GNU_SOURCE
 #include "confine.h"
+#include "foreign.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -41,15 +42,15 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { CLIENTS = 16, LINE = 128, MOST_FILES = 1024 };
+enum { CLIENTS = 16, LINE = 128, MOST_FILES = 1024, HELD_POLL_MS = 10 };
 
 static const char usage[] =
     "usage: belay-leash --socket PATH --status PATH --deadline BOOTTIME_NS [--kill-budget MS] [--log PATH]\n"
     "                   [--lifeline ADDRESS:PORT] [--also-kill-group] [--confine GRANTS] [--directory PATH]\n"
-    "                   -- PROGRAM [ARGUMENT...]\n"
+    "                   (-- PROGRAM [ARGUMENT...] | --hold PID:START)\n"
     "       belay-leash --confine GRANTS -- PROGRAM [ARGUMENT...]     (in the foreground, without a deadline)\n"
     "       belay-leash --tell SOCKET COMMAND...     (status, extend NS, wake NS, pause, pausable,\n"
-    "                                                 killable, hurry, arm NS, disarm, kill, expire)\n"
+    "                                                 killable, hurry, domain ID, arm NS, disarm, kill, expire)\n"
     "       belay-leash --now                        (prints CLOCK_BOOTTIME in ns)\n";
 
 // What the command line asked for.
@@ -67,6 +68,7 @@ static bool favoured; // it has the greatest weight until it stands
 static int usual_nice; // what it had before
 static pid_t child;
 static unsigned long long child_start;
+static int held = -1; // with --hold: the pidfd of a process that libvirt started
 static bool armed = true;
 static int64_t deadline;
 static int timer, lifeline = -1;
@@ -100,9 +102,15 @@ static char *read_file(const char *path, char *text, size_t size) {
 // --- The child ----------------------------------------------------------------------------------------
 
 // Safe against a reused process number: only this process collects the child, and does so last.
+static void signal_child(int signal) {
+    if (held >= 0) syscall(SYS_pidfd_send_signal, held, signal, NULL, 0);
+    else kill(child, signal);
+}
+
 static void kill_child(void) {
+    stop_domain(); // first, so that the guest never sees its disks fail
     if (kill_group) kill(-child, SIGKILL);
-    kill(child, SIGKILL);
+    signal_child(SIGKILL);
 }
 
 // A program may wait for its disk, and stands only when that has answered: it is stopped some time before it would
@@ -121,6 +129,7 @@ static void set_timer(void) {
 
 // As the kernel has it now. Its signals tell less: a SIGCONT that comes while a program stops is told as a stop.
 static bool stands(void) {
+    if (held >= 0) return all_threads_stopped(child);
     siginfo_t seen = {0};
     return waitid(P_PID, child, &seen, WSTOPPED | WNOHANG | WNOWAIT) == 0 && seen.si_pid == child;
 }
@@ -130,7 +139,7 @@ static bool stands(void) {
 static void favour_child(bool favour) {
     if (favour == favoured) return;
     if (favour) usual_nice = getpriority(PRIO_PROCESS, child);
-    setpriority(PRIO_PGRP, child, favour ? PRIO_MIN : usual_nice);
+    setpriority(PRIO_PGRP, getpgid(child), favour ? PRIO_MIN : usual_nice);
     favoured = favour;
 }
 
@@ -139,7 +148,7 @@ static void stop_child(void) {
     still_by = now() + kill_budget / 2;
     if (still_by < deadline - kill_budget) still_by = deadline - kill_budget;
     set_timer();
-    kill(child, SIGSTOP);
+    signal_child(SIGSTOP);
     favour_child(true);
 }
 
@@ -154,7 +163,7 @@ static void hold_still(void) {
         strikes++;
         stop_child();
     } else {
-        kill(child, SIGSTOP); // a SIGCONT meanwhile has undone the last one
+        signal_child(SIGSTOP); // a SIGCONT meanwhile has undone the last one
     }
     if (strikes < 3 && now() < still_by) return;
     kill_child();
@@ -197,8 +206,15 @@ static void write_status(void) {
 
 // True once the child has ended and was collected.
 static bool collect(void) {
+    if (held >= 0) { // only its parent learns the exit status
+        if (poll(&(struct pollfd){held, POLLIN, 0}, 1, 0) != 1) return false;
+        strcpy(ending, state == EXPIRED ? "expired" : "gone");
+        state = ENDED;
+        return true;
+    }
     siginfo_t seen = {0};
     if (waitid(P_PID, child, &seen, WEXITED | WNOHANG | WNOWAIT) != 0 || seen.si_pid != child) return false;
+    stop_domain();
     if (kill_group) kill(-child, SIGKILL); // while the zombie still holds the group's number
     // Nothing is urgent any more. Collecting it in real time would spin in the kernel, for up
     // to a second, while whoever clears the child's /proc entries waits for this very processor.
@@ -253,6 +269,12 @@ static int start_child(char **program) {
     close(report[0]);
     if (error) waitpid(child, NULL, 0);
     return error;
+}
+
+static int take_hold(void) {
+    held = syscall(SYS_pidfd_open, child, 0);
+    if (held < 0) return errno;
+    return start_time(child) == child_start ? kill_at_exit(child) : ESRCH;
 }
 
 // Small messages wait for the acknowledgement of those before, unless a program says that they may not. QEMU does not
@@ -315,7 +337,7 @@ static const char *wake(const char *text) {
     state = RUNNING;
     set_timer();
     favour_child(false);
-    kill(child, SIGCONT);
+    signal_child(SIGCONT);
     return "ok";
 }
 
@@ -335,6 +357,13 @@ static const char *may_be_paused(bool may) {
     if (state == RUNNING) set_timer();
     enforce();
     return "ok";
+}
+
+static const char *add_domain(const char *text) {
+    int64_t id;
+    if (!parse_time(text, &id) || id > LAST_DOMAIN) return "error: expected a domain ID";
+    if (state != RUNNING) return too_late();
+    return guard_domain(id) ? "ok" : "refused: cannot open /dev/xen/privcmd";
 }
 
 static const char *disarm(void) {
@@ -362,6 +391,7 @@ static const char *obey(char *line) {
     if (!strcmp(line, "killable")) return may_be_paused(false);
     if (!strcmp(line, "hurry")) return let_messages_not_wait();
     if (!strcmp(line, "arm")) return move_deadline(argument, true);
+    if (!strcmp(line, "domain")) return add_domain(argument);
     if (!strcmp(line, "disarm")) return disarm();
     if (!strcmp(line, "kill")) return end_it(KILLING);
     if (!strcmp(line, "expire")) return end_it(EXPIRED);
@@ -424,10 +454,12 @@ static void guard(int door, int signals) {
     for (;;) {
         enforce();
         if (collect()) return;
-        struct pollfd p[4 + CLIENTS] = {{door, POLLIN, 0}, {signals, POLLIN, 0}, {state == RUNNING || (state == PAUSED && !still) ? timer : -1, POLLIN, 0},
+        struct pollfd p[5 + CLIENTS] = {{door, POLLIN, 0}, {signals, POLLIN, 0}, {state == RUNNING || (state == PAUSED && !still) ? timer : -1, POLLIN, 0},
                                         {greets ? lifeline : -1, POLLIN, 0}};
         for (int i = 0; i < CLIENTS; i++) p[4 + i] = (struct pollfd){clients[i].fd, POLLIN, 0};
-        if (poll(p, 4 + CLIENTS, -1) < 0) continue;
+        p[4 + CLIENTS] = (struct pollfd){held, POLLIN, 0};
+        // Only a parent is notified when a process stops or resumes.
+        if (poll(p, 5 + CLIENTS, held >= 0 && state == PAUSED ? HELD_POLL_MS : -1) < 0) continue;
         enforce();
         struct signalfd_siginfo signal;
         while (read(signals, &signal, sizeof signal) == sizeof signal)
@@ -539,7 +571,7 @@ static int hold(int door, int report, char **program) {
     int signals = blocked_signals();
     timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
     for (int i = 0; i < CLIENTS; i++) clients[i].fd = -1;
-    int error = signals < 0 || timer < 0 ? errno : start_child(program);
+    int error = signals < 0 || timer < 0 ? errno : child ? take_hold() : start_child(program);
     if (error) {
         unlink(socket_path);
         report_error(report, error);
@@ -565,6 +597,7 @@ static int start(char **program) {
     if (leash == 0) _exit(hold(door, report[1], program));
     close(report[1]);
     if (read(report[0], &error, sizeof error) != sizeof error) fail("the watchdog exited during startup (log: %s)", log_path);
+    if (error && child) fail("cannot hold process %d: %s", (int)child, strerror(error));
     if (error) fail("cannot run %s: %s", program[0], strerror(error));
     return 0;
 }
@@ -610,7 +643,9 @@ int main(int count, char **word) {
         else if (!strcmp(*word, "--confine")) grants_path = value(&word);
         else if (!strcmp(*word, "--directory")) child_directory = value(&word);
         else if (!strcmp(*word, "--also-kill-group")) kill_group = true;
-        else if (!strcmp(*word, "--deadline")) {
+        else if (!strcmp(*word, "--hold")) {
+            if (sscanf(value(&word), "%d:%llu", &child, &child_start) != 2 || child < 2) fail("%s must be PID:START", "--hold");
+        } else if (!strcmp(*word, "--deadline")) {
             if (!parse_time(value(&word), &deadline)) fail("%s must be a time in ns", "--deadline");
         } else if (!strcmp(*word, "--kill-budget")) {
             if (!parse_time(value(&word), &ms)) fail("%s must be a duration in ms", "--kill-budget");
@@ -622,7 +657,7 @@ int main(int count, char **word) {
         else return fputs(usage, stderr), 1;
     }
     if (*word && word[1] && grants_path && !socket_path && !status_path && !deadline) return run_confined(word + 1);
-    if (!*word || !word[1] || !socket_path || !status_path || !deadline) return fputs(usage, stderr), 1;
+    if ((child ? *word || kill_group : !*word || !word[1]) || !socket_path || !status_path || !deadline) return fputs(usage, stderr), 1;
     if (strlen(status_path) > 400) fail("the status path is longer than 400 bytes: %s", status_path);
     if (now() >= deadline - kill_budget) fail("the deadline is over: %lld", (long long)deadline);
     return start(word + 1);

@@ -372,7 +372,35 @@ confinement_allows_only_what_is_granted() {
     <(setpriv --bounding-set=-kill "$leash" --confine /dev/null -- true 2>&1)
 }
 
-for promise in a_confined_child_obeys_too confinement_allows_only_what_is_granted \
+hold_foreign() { # [start time]
+  count=$((count + 1))
+  socket=$lab/$count.socket status=$lab/$count.status
+  "$leash" --socket "$socket" --status "$status" --log "$lab/$count.log" --deadline "$(from_now 60000)" \
+    --hold "$foreign:${1:-$(cut -d ' ' -f 22 "/proc/$foreign/stat")}"
+}
+foreign_stopped() { grep -q '^State:.T' "/proc/$foreign/status"; }
+
+a_foreign_process_can_be_held() {
+  local foreign
+  foreign=$(setsid sleep 600 >/dev/null & echo $!)
+  check "a reused PID is refused" not hold_foreign 1 2>/dev/null
+  check "that process is unharmed" lives "$foreign"
+  hold_foreign
+  check "it is pausable" says ok pausable
+  check "it pauses" says ok pause
+  check "it stops" soon foreign_stopped
+  check "it wakes" says ok wake "$(from_now 60000)"
+  check "it runs again" soon not foreign_stopped
+  check "it is killable" says ok killable
+  due_in 200
+  check "the deadline kills it" soon recorded expired
+  foreign=$(setsid sleep 600 >/dev/null & echo $!)
+  hold_foreign
+  kill -KILL "$(value leash)"
+  check "it dies with its watchdog" soon ended
+}
+
+for promise in a_foreign_process_can_be_held a_confined_child_obeys_too confinement_allows_only_what_is_granted \
   its_messages_do_not_wait the_deadline_kills what_may_be_paused_is_paused whoever_lets_it_go_on_is_overruled \
   a_starved_one_is_paused_and_not_killed \
   a_paused_one_dies_with_its_leash it_can_be_paused_long_before_its_deadline what_may_not_be_paused_any_more_is_killed extending_keeps_alive \

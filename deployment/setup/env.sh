@@ -9,6 +9,8 @@
 #   need_programs  BELAY_GUEST_PROGRAMS
 #   need_debian  BELAY_GUEST_SERVER, BELAY_GUEST_INSTALLER
 #   need_tunnel  BELAY_WIREGUARD_GO
+#   need_libvirt BELAY_LIBVIRT, BELAY_LIBVIRT_OLDEST
+#   need_xen     BELAY_XEN
 
 belay_deployment=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)
 
@@ -76,4 +78,15 @@ need_debian() {
     BELAY_GUEST_INSTALLER=$("$belay_deployment/guest/installer.sh") || exit
   fi
   export BELAY_GUEST_SERVER BELAY_GUEST_INSTALLER
+}
+
+need_libvirt() {
+  [ -n "${BELAY_LIBVIRT:-}" ] || BELAY_LIBVIRT=$("$belay_deployment/guest/libvirt.sh") || exit
+  [ -n "${BELAY_LIBVIRT_OLDEST:-}" ] || BELAY_LIBVIRT_OLDEST=$("$belay_deployment/guest/libvirt.sh" bookworm) || exit
+  export BELAY_LIBVIRT BELAY_LIBVIRT_OLDEST
+}
+
+need_xen() {
+  [ -n "${BELAY_XEN:-}" ] || BELAY_XEN=$("$belay_deployment/guest/xen.sh") || exit
+  export BELAY_XEN
 }

@@ -39,7 +39,7 @@ public final class Pages {
             _complete_belay_names() {
               local word=${COMP_WORDS[COMP_CWORD]} group=
               case "$COMP_CWORD ${COMP_WORDS[1]} ${COMP_WORDS[2]}" in
-                "3 vm "create | "3 vm "import | "3 vm "restore | "3 vm "list | "3 vm "ls) ;;
+                "3 vm "create | "3 vm "adopt | "3 vm "import | "3 vm "restore | "3 vm "list | "3 vm "ls) ;;
                 "3 vm "*) group=vm ;;
                 "4 vm "move | "4 vm "migrate | "2 what-if "* | "2 drill "*) group=server ;;
                 "3 server "add | "3 server "list) ;;

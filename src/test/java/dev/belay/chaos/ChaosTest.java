@@ -34,7 +34,7 @@ class ChaosTest {
 
     /** The nodes have the default lease: few faults outlast a longer one. */
     private static final LabCluster.Layout LAYOUT =
-            new LabCluster.Layout(2, false, LabCluster.Change.NOTHING, Optional.empty());
+            new LabCluster.Layout(2, false, true, LabCluster.Change.NOTHING, Optional.empty());
 
     private static final Pattern TELLING = Pattern.compile(" (chaos|api|WARN|ERROR) |[Ll]ease");
     private static final int LINES_TOLD = 40;

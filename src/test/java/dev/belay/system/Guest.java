@@ -73,4 +73,20 @@ record Guest(String address, int timeoutMillis) {
             return Optional.empty();
         }
     }
+
+    /** Runs a command in a guest with {@code belay.shell=10}. */
+    String shell(String line) throws IOException {
+        try (var socket = new Socket(address, 10)) {
+            socket.setSoTimeout((int) Cluster.PATIENCE.toMillis());
+            socket.getOutputStream()
+                    .write(
+                            "(%s) 2>/dev/null | xargs\n"
+                                    .formatted(line)
+                                    .getBytes(StandardCharsets.US_ASCII));
+            return new BufferedReader(
+                            new InputStreamReader(
+                                    socket.getInputStream(), StandardCharsets.US_ASCII))
+                    .readLine();
+        }
+    }
 }

@@ -108,7 +108,7 @@ class RoomsTest {
     void aFeatureUsesOnlyFeaturesBelowIt() {
         assertLayers(
                 "dev.belay.feature",
-                "alert backup drill encryption image importing membership upgrade",
+                "adoption alert backup drill encryption image importing membership upgrade",
                 "access status",
                 "server vm",
                 ".");

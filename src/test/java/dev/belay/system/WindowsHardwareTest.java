@@ -6,18 +6,13 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.TestVm;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.List;
-import java.util.UUID;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -32,9 +27,6 @@ class WindowsHardwareTest {
             new LabExtension("tpm", options -> options.withSettings("belay.calm.cool-down = 1s"));
 
     private static final String VM = "win";
-    private static final HexFormat HEX = HexFormat.of();
-    private static final String OWNER = "40000001";
-    private static final String NO_PASSWORD = "00000009" + "40000009" + "0000" + "00" + "0000";
 
     private final Cluster cluster = new Cluster(LAB.lab());
     private final List<String> secrets = new ArrayList<>();
@@ -47,12 +39,13 @@ class WindowsHardwareTest {
             throws IOException {
         create();
         var before = cluster.vm(VM);
-        assertThat(shell("cat /sys/class/dmi/id/product_uuid"))
+        assertThat(guest.shell("cat /sys/class/dmi/id/product_uuid"))
                 .isEqualTo(before.path("uuid").asText());
-        assertThat(shell("grep -m1 flags /proc/cpuinfo")).contains("sse4_2", "popcnt", "avx2");
-        assertThat(shell("cat /sys/bus/virtio/devices/*/device")).contains("0x0004");
+        assertThat(guest.shell("grep -m1 flags /proc/cpuinfo"))
+                .contains("sse4_2", "popcnt", "avx2");
+        assertThat(guest.shell("cat /sys/bus/virtio/devices/*/device")).contains("0x0004");
         assertThat(
-                        Long.parseLong(shell("cat /sys/class/rtc/rtc0/since_epoch"))
+                        Long.parseLong(guest.shell("cat /sys/class/rtc/rtc0/since_epoch"))
                                 - Instant.now().getEpochSecond())
                 .as("the hardware clock's offset in Asia/Tokyo")
                 .isBetween(9 * 3600L - 600, 9 * 3600L + 600);
@@ -62,21 +55,21 @@ class WindowsHardwareTest {
             vm("protect win --wait --level " + level);
             awaitProtected();
             var boot = guest.bootId();
-            seal();
+            tpm().seal();
             cutPower();
             assertThat(guest.bootId().equals(boot))
                     .as("same boot at level %s", level)
                     .isEqualTo(level.equals("system"));
-            assertUnsealed();
+            tpm().assertUnsealed();
         }
 
-        seal();
+        tpm().seal();
         awaitSaved();
         assertThat(vm("verify win --no-repair")).contains("'tpm-state'");
         vm("protect win --wait --level component");
         awaitProtected();
         vm("move win --wait " + cluster.other(cluster.server(VM)));
-        assertUnsealed();
+        tpm().assertUnsealed();
         awaitProtected();
         assertThat(generationId()).isEqualTo(before.path("generationId").asText());
 
@@ -88,7 +81,7 @@ class WindowsHardwareTest {
         assertThat(backup.find()).isTrue();
         vm("restore --replace --wait " + backup.group());
         cluster.awaitAnswer(guest);
-        assertUnsealed();
+        tpm().assertUnsealed();
         var after = cluster.vm(VM);
         assertThat(after.path("uuid")).isEqualTo(before.path("uuid"));
         assertThat(generationId())
@@ -96,12 +89,12 @@ class WindowsHardwareTest {
                 .isNotEqualTo(before.path("generationId").asText());
 
         // Without its TPM the guest can neither migrate nor unseal, so it is restarted.
-        seal();
+        tpm().seal();
         awaitSaved();
         long epoch = cluster.epoch(VM);
         emulator().destroyForcibly();
         cluster.awaitNewer(VM, epoch, guest);
-        assertUnsealed();
+        tpm().assertUnsealed();
     }
 
     private void create() throws IOException {
@@ -183,72 +176,11 @@ class WindowsHardwareTest {
         var line =
                 Files.readString(
                         Path.of("/proc/" + qemu.pid() + "/cmdline"), StandardCharsets.ISO_8859_1);
-        assertThat(shell("ls /sys/bus/acpi/devices")).contains("QEMUVGID");
+        assertThat(guest.shell("ls /sys/bus/acpi/devices")).contains("QEMUVGID");
         return line.replaceFirst("(?s).*vmgenid,guid=(.{36}).*", "$1");
     }
 
-    /**
-     * Seals a new secret with TPM2_CreatePrimary, and makes it persistent with TPM2_EvictControl.
-     */
-    private void seal() throws IOException {
-        var secret = UUID.randomUUID().toString();
-        var sensitive =
-                sized("0000" + sized(HEX.formatHex(secret.getBytes(StandardCharsets.US_ASCII))));
-        // A keyed hash with SHA-256, fixedTPM, fixedParent, userWithAuth and noDA.
-        var template = sized("0008" + "000b" + "00000452" + "0000" + "0010" + "0000");
-        var object =
-                tpm("00000131" + OWNER + NO_PASSWORD + sensitive + template + "0000" + "00000000")
-                        .substring(0, 8);
-        tpm("00000120" + OWNER + object + NO_PASSWORD + handle(secrets.size()));
-        secrets.add(secret);
-        send("8001", "00000165" + object);
-    }
-
-    private void assertUnsealed() throws IOException {
-        for (int k = 0; k < secrets.size(); k++) {
-            assertThat(
-                            new String(
-                                    HEX.parseHex(tpm("0000015e" + handle(k) + NO_PASSWORD)),
-                                    StandardCharsets.ISO_8859_1))
-                    .contains(secrets.get(k));
-        }
-    }
-
-    private static String handle(int number) {
-        return "810000%02x".formatted(number);
-    }
-
-    private static String sized(String hex) {
-        return "%04x%s".formatted(hex.length() / 2, hex);
-    }
-
-    private String tpm(String command) throws IOException {
-        return send("8002", command);
-    }
-
-    /** Returns the response without its header. */
-    private String send(String tag, String command) throws IOException {
-        var response =
-                shell(
-                                "echo %s%08x%s | xxd -r -p >/tmp/command; exec 3<>/dev/tpm0; dd if=/tmp/command bs=4k >&3; dd bs=4k count=1 <&3 | xxd -p"
-                                        .formatted(tag, 6 + command.length() / 2, command))
-                        .replace(" ", "");
-        assertThat(response).as("the TPM's response").matches("800[12].{8}0{8}.*");
-        return response.substring(20);
-    }
-
-    private String shell(String line) throws IOException {
-        try (var socket = new Socket(guest.address(), 10)) {
-            socket.setSoTimeout((int) Cluster.PATIENCE.toMillis());
-            socket.getOutputStream()
-                    .write(
-                            "(%s) 2>/dev/null | xargs\n"
-                                    .formatted(line)
-                                    .getBytes(StandardCharsets.US_ASCII));
-            return new BufferedReader(
-                            new InputStreamReader(
-                                    socket.getInputStream(), StandardCharsets.US_ASCII))
-                    .readLine();
-        }
+    private GuestTpm tpm() {
+        return new GuestTpm(guest, secrets);
     }
 }

@@ -75,6 +75,12 @@ public final class ChaosCommand implements Callable<Integer> {
     private boolean programs;
 
     @Option(
+            names = "--libvirt",
+            description =
+                    "Lab only: give the servers libvirt, and add a VM that is adopted from it.")
+    private boolean libvirt;
+
+    @Option(
             names = "--also",
             paramLabel = "update|join",
             defaultValue = "nothing",
@@ -206,9 +212,12 @@ public final class ChaosCommand implements Callable<Integer> {
                 vms.isEmpty() != api.nodes().isEmpty(),
                 "Testing your own cluster requires both --api (its nodes) and --vms (the VMs that may be disrupted)");
         refuseIf(
-                (programs || also != LabCluster.Change.NOTHING || lease.isPresent())
+                libvirt && (programs || also != LabCluster.Change.NOTHING),
+                "--libvirt cannot be combined with --programs or --also");
+        refuseIf(
+                (programs || libvirt || also != LabCluster.Change.NOTHING || lease.isPresent())
                         && (ground != Ground.LAB || !vms.isEmpty()),
-                "--programs, --also and --lease apply only to the lab");
+                "--programs, --libvirt, --also and --lease apply only to the lab");
         refuseIf(
                 vms.isEmpty() && !(hit.isEmpty() && reach.isEmpty()),
                 "--hit and --reach apply only to your own cluster and require --api");
@@ -234,7 +243,11 @@ public final class ChaosCommand implements Callable<Integer> {
             case LAB ->
                     LabCluster.up(
                             new LabCluster.Layout(
-                                    servers, programs, also, lease.map(Duration::ofSeconds)),
+                                    servers,
+                                    programs,
+                                    libvirt,
+                                    also,
+                                    lease.map(Duration::ofSeconds)),
                             progress);
             case DOCKER -> DockerCluster.up(progress);
         };

@@ -9,11 +9,13 @@ import dev.belay.lab.LabOptions.Progress;
 import dev.belay.lab.PartFault;
 import dev.belay.lab.TestVm;
 import dev.belay.programs.DebianGuest;
+import dev.belay.programs.LibvirtServer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
@@ -68,9 +70,15 @@ final class LabCluster implements TestedCluster {
      * What the lab is made of.
      *
      * @param withPrograms one more VM at level SYSTEM, of Debian with nginx and PostgreSQL
+     * @param withLibvirt one more VM at level COMPONENT, adopted from libvirt
      * @param lease empty: as long as nodes have it by default
      */
-    record Layout(int servers, boolean withPrograms, Change change, Optional<Duration> lease) {
+    record Layout(
+            int servers,
+            boolean withPrograms,
+            boolean withLibvirt,
+            Change change,
+            Optional<Duration> lease) {
         private String settings() {
             return SETTINGS
                     + (change == Change.JOIN ? FIVE_VOTE : "")
@@ -91,7 +99,7 @@ final class LabCluster implements TestedCluster {
 
     static LabCluster up(Layout layout, Progress progress) {
         var change = layout.change();
-        boolean withPrograms = layout.withPrograms();
+
         var options =
                 LabOptions.of(NAME, layout.servers(), 1)
                         .withPatience(PATIENCE)
@@ -101,13 +109,16 @@ final class LabCluster implements TestedCluster {
                         .withProgress(progress)
                         .boundToThisProcess();
         if (change != Change.UPDATE) {
-            return up(options, Optional.empty(), withPrograms, progress);
+            return up(
+                    layout.withLibvirt() ? LibvirtServer.in(options) : options,
+                    Optional.empty(),
+                    layout,
+                    progress);
         }
         progress.say("installing the last release alongside this build");
         var installations = Installations.of(options.nodes());
         try {
-            return up(
-                    installations.in(options), Optional.of(installations), withPrograms, progress);
+            return up(installations.in(options), Optional.of(installations), layout, progress);
         } catch (RuntimeException e) {
             installations.close();
             throw e;
@@ -117,12 +128,18 @@ final class LabCluster implements TestedCluster {
     private static LabCluster up(
             LabOptions options,
             Optional<Installations> installations,
-            boolean withPrograms,
+            Layout layout,
             Progress progress) {
         var lab = Lab.up(options);
         try {
             // It is up before the others begin to take the processors.
-            var programs = withPrograms ? List.of(programs(lab, progress)) : List.<Guest>of();
+            var extra = new ArrayList<Guest>();
+            if (layout.withPrograms()) {
+                extra.add(programs(lab, progress));
+            }
+            if (layout.withLibvirt()) {
+                extra.add(adopted(lab));
+            }
             var small =
                     VMS.stream()
                             // The last release has no fast path.
@@ -130,11 +147,20 @@ final class LabCluster implements TestedCluster {
                             .map(vm -> lab.vm(vm.withAwait(PATIENCE)))
                             .map(vm -> new Guest(vm.name(), vm.address()));
             return new LabCluster(
-                    lab, installations, Stream.concat(small, programs.stream()).toList());
+                    lab, installations, Stream.concat(small, extra.stream()).toList());
         } catch (RuntimeException e) {
             lab.close();
             throw e;
         }
+    }
+
+    private static Guest adopted(Lab lab) {
+        var server = new LibvirtServer(lab, lab.servers().getFirst());
+        var address = server.install("adopted", "/var/lib/libvirt/images/adopted.qcow2", "");
+        server.run(server.belay("vm adopt adopted --mirror"));
+        lab.post("/api/v1/vms/adopted/start");
+        lab.awaitGuest(address, PATIENCE);
+        return new Guest("adopted", address);
     }
 
     private static Guest programs(Lab lab, Progress progress) {

@@ -33,6 +33,8 @@ import java.util.stream.Stream;
  *     that ROM makes a secondary fault in its memory again after each checkpoint. Empty: the VM
  *     predates this setting and has the ROM
  * @param after the VMs that should be up before this one boots
+ * @param adopted present if libvirt launches the VM. Its definition then decides what the guest
+ *     sees
  */
 @RecordBuilder
 public record VmSpec(
@@ -59,7 +61,8 @@ public record VmSpec(
         Hardware hardware,
         Optional<String> description,
         List<String> tags,
-        List<VmName> after)
+        List<VmName> after,
+        Optional<Adopted> adopted)
         implements VmSpecBuilder.With {
     public VmSpec {
         disks = List.copyOf(disks);
@@ -95,7 +98,8 @@ public record VmSpec(
                 Hardware.LEGACY,
                 Optional.empty(),
                 List.of(),
-                List.of());
+                List.of(),
+                Optional.empty());
     }
 
     /**
@@ -119,6 +123,10 @@ public record VmSpec(
     /** Whether the VM has a disk of which each of its servers has a copy of its own. */
     public boolean isMirrored() {
         return disks.stream().anyMatch(disk -> disk.kind() == DiskKind.MIRRORED);
+    }
+
+    public boolean runsOnXen() {
+        return adopted.filter(domain -> domain.driver() == Adopted.Driver.XEN).isPresent();
     }
 
     public boolean usesFastPath() {

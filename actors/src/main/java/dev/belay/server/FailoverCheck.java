@@ -203,7 +203,7 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     private void tell() {
         var lacks = new HashMap<VmName, String>();
         known.forEach((name, vm) -> {
-            if (!vm.problems().isEmpty()) {
+            if (!vm.problems().isEmpty() || vm.candidate().vm().adopted().isPresent()) {
                 lacks.put(name, vm.problems());
             }
         });

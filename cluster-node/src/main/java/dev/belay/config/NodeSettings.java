@@ -14,6 +14,7 @@ import dev.belay.model.LeaseTerms;
 import dev.belay.qemu.host.ConfinementSettings;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.XenHost;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
@@ -99,7 +100,11 @@ public final class NodeSettings {
         var machine =
                 (com.sun.management.OperatingSystemMXBean)
                         ManagementFactory.getOperatingSystemMXBean();
-        return (int) Math.max(0, machine.getTotalMemorySize() / MIB - 1024);
+        long own = machine.getTotalMemorySize() / MIB;
+        // Without dom0_mem, dom0 starts with all memory and gives it up on demand.
+        long usable =
+                XenHost.memoryMiB().map(total -> own < total / 2 ? total - own : total).orElse(own);
+        return (int) Math.max(0, usable - 1024);
     }
 
     /**

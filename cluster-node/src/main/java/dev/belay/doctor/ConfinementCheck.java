@@ -3,6 +3,7 @@ package dev.belay.doctor;
 import dev.belay.qemu.Confinement;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.LeashStatus;
+import dev.belay.qemu.replica.LibvirtGuest;
 import dev.belay.qemu.replica.ProcessId;
 import dev.belay.qemu.replica.ReplicaFiles;
 import dev.belay.qemu.replica.ReplicaFiles.Role;
@@ -59,6 +60,9 @@ record ConfinementCheck(QemuSettings settings) implements Check {
 
     private List<String> unconfined() {
         return ReplicaFiles.all(settings.runDir()).stream()
+
+                // libvirt confines its own VMs.
+                .filter(files -> !LibvirtGuest.exists(settings.runDir(), files.vm()))
                 .filter(files ->
                         Stream.of(Role.values()).anyMatch(role -> runsUnconfined(files, role)))
                 .map(files -> files.vm().value())

@@ -98,6 +98,7 @@ public final class DoctorCommand implements Callable<Integer> {
             checks.add(new Virtualisation(plan.qemu(), settings.onlyWithKvm()));
             checks.add(new ConfinementCheck(plan.qemu()));
             checks.add(new Tun());
+            checks.add(new LibvirtCheck(plan.qemu().serverName()));
             var installation = new Installation(plan.qemu());
             checks.add(
                     new Programs(

@@ -121,6 +121,11 @@ public record Mapping(
                         : plain(name + "-" + Values.first(own, String.valueOf(index + 1))));
     }
 
+    /** Returns the valid name that is closest to a foreign one. */
+    public static Optional<VmName> nameFor(String text) {
+        return valid(plain(text));
+    }
+
     /** Keeps letters and digits, without accents, and joins the words with hyphens. */
     private static String plain(String text) {
         return Normalizer.normalize(Values.cut(text, 200).replace("ß", "ss"), Normalizer.Form.NFD)

@@ -12,6 +12,7 @@ import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import dev.belay.decision.access.Secret;
 import dev.belay.decision.membership.MembershipEvent;
+import dev.belay.model.Adopted;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
@@ -37,6 +38,7 @@ public final class Json {
                     .addMixIn(Secret.class, Hidden.class)
                     .addMixIn(MembershipEvent.TokenMade.class, WithoutHash.class)
                     .addMixIn(MembershipEvent.NodeAdded.class, WithoutHash.class)
+                    .addMixIn(Adopted.class, WithoutDefinition.class)
                     .addMixIn(Epoch.class, Number.class)
                     .addMixIn(Incarnation.class, Number.class)
                     .build();
@@ -63,6 +65,9 @@ public final class Json {
         @JsonValue
         public abstract String toString();
     }
+
+    @JsonIgnoreProperties({"definition", "flashBytes"})
+    private abstract static class WithoutDefinition {}
 
     @JsonIgnoreProperties("hash")
     private abstract static class WithoutHash {}

@@ -22,6 +22,7 @@ public final class ProgressJob implements GuestLine {
     private final AtomicBoolean isBegun = new AtomicBoolean();
     private final Thread thread;
     private volatile boolean isCanceled;
+    private boolean isCommitted;
 
     public ProgressJob(String name, Work work) {
         thread = Thread.ofPlatform().daemon().name(name).unstarted(() -> run(work));
@@ -49,6 +50,14 @@ public final class ProgressJob implements GuestLine {
         news.percent(percent);
     }
 
+    /** Ends the work if it was canceled. Otherwise it runs to its end from here on. */
+    public synchronized void ignoreCancel() {
+        if (isCanceled) {
+            throw new CancellationException("Canceled.");
+        }
+        isCommitted = true;
+    }
+
     public void tell(Map<String, Object> line) {
         news.tell(line);
     }
@@ -67,9 +76,11 @@ public final class ProgressJob implements GuestLine {
     }
 
     @Override
-    public void close() {
-        isCanceled = true;
-        thread.interrupt();
+    public synchronized void close() {
+        if (!isCommitted) {
+            isCanceled = true;
+            thread.interrupt();
+        }
         news.end();
     }
 }

@@ -1,5 +1,7 @@
 package dev.belay.node;
 
+import java.nio.file.Files;
+import java.nio.file.attribute.PosixFilePermissions;
 import dev.belay.cluster.Build;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.DisarmCountdown;
@@ -182,7 +184,9 @@ public final class RunningNode {
                                 settings.duration("journal.election-timeout-min"),
                                 settings.duration("journal.election-timeout-max"));
         try {
-            return RaftJournal.start(
+            // The log holds password hashes, and the screen passwords of adopted VMs.
+Files.setPosixFilePermissions(Files.createDirectories(journal.folder()), PosixFilePermissions.fromString("rwx------"));
+return RaftJournal.start(
                     journal,
                     why -> {
                         LOG.error("cluster log (Raft) stopped, exiting: {}", why);

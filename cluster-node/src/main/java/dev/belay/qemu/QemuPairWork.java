@@ -173,11 +173,14 @@ final class QemuPairWork implements PairWork {
             refuseUnproven(replica.manifest().spec(), at.purpose());
             replica.media()
                     .whyNoCopy()
+                    .or(replica.libvirt()::hotplug)
                     .ifPresent(why -> {
                         // The other copy has what is wished in its drives.
                         throw new HypervisorException(why, false);
                     });
-            installed.refuseUnlike(replica, raise.secondary(), at.purpose());
+            if (replica.manifest().spec().adopted().isEmpty()) {
+                installed.refuseUnlike(replica, raise.secondary(), at.purpose());
+            }
         }
         var access = new ReplicaAccess(shared.settings(), replica);
         access.toPeer(at);

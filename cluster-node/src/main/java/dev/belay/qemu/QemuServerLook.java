@@ -4,11 +4,15 @@ import dev.belay.backup.LocalBackups;
 import dev.belay.cluster.QemuBuilds;
 import dev.belay.decision.Qemu;
 import dev.belay.decision.backup.BackupJob;
+import dev.belay.decision.vm.fit.StartProofs;
+import dev.belay.model.Adopted;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.LegInventory;
+import dev.belay.qemu.libvirt.Claim;
+import dev.belay.qemu.libvirt.TrialStart;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.replica.ConsoleLogs;
 import dev.belay.qemu.replica.Replica;
@@ -39,6 +43,8 @@ import org.slf4j.LoggerFactory;
 /** {@link ServerLook} on a server with QEMU. */
 final class QemuServerLook implements ServerLook {
     private static final Logger log = LoggerFactory.getLogger(QemuServerLook.class);
+    private static final Duration TRIAL_WAIT = Duration.ofSeconds(5);
+    private static final long TRIAL_POLL_MILLIS = 100;
 
     private final SharedParts shared;
     private final InstalledQemu installed;
@@ -147,8 +153,24 @@ final class QemuServerLook implements ServerLook {
                     }
                     // Asked now, so that it is known when the VM is to have a second copy.
                     installed.unproven(spec);
-                    return remembered.problems(shared.legs().withoutSpentImages(spec));
+                    var problems = remembered.problems(shared.legs().withoutSpentImages(spec));
+                    return problems.isEmpty()
+                            ? spec.adopted().flatMap(this::trial).stream().toList()
+                            : problems;
                 });
+    }
+
+    /**
+     * See {@link StartProofs}. Waits briefly for a new VM's trial, as the next check is much later.
+     */
+    private Optional<String> trial(Adopted adopted) {
+        Waiting.until(TRIAL_WAIT, TRIAL_POLL_MILLIS, () -> TrialStart.result(adopted).isPresent());
+        return Optional.of(TrialStart.result(adopted).orElse(StartProofs.PENDING))
+                .filter(problem -> !problem.isEmpty())
+                .or(() ->
+                        Claim.of(adopted.uuid())
+                                .flatMap(claim -> claim.edit(shared.settings().serverName()))
+                                .map(StartProofs.NOTICE::concat));
     }
 
     /** Looked for again when something was or is missing: it may have come or gone since. */

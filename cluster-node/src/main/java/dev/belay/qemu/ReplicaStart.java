@@ -25,9 +25,6 @@ import dev.belay.qemu.pair.PairQmp;
 import dev.belay.qemu.pair.PairState;
 import dev.belay.qemu.pair.UnflushedOverlays;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.qmp.QmpException;
-import dev.belay.qemu.replica.Leash;
-import dev.belay.qemu.replica.LeashStatus;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Remains;
 import dev.belay.qemu.replica.Replica;
@@ -37,13 +34,13 @@ import dev.belay.qemu.replica.SeedMedium;
 import dev.belay.qemu.replica.StorageDaemon;
 import dev.belay.qemu.replica.StuckQemu;
 import dev.belay.qemu.replica.TpmEmulator;
+import dev.belay.qemu.replica.XenGuest;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -80,6 +77,7 @@ final class ReplicaStart {
     private final Runnable checkAborted;
     private final DiskFiles disks;
     private final ReplicaAccess access;
+    private final ReplicaProcesses processes;
     private final Confinement confinement;
     private final int clusterVersion;
 
@@ -111,12 +109,14 @@ final class ReplicaStart {
         this.disks = new DiskFiles(settings);
         this.access = new ReplicaAccess(settings, replica);
         this.confinement = confinement;
+        this.processes = new ReplicaProcesses(settings, replica, lease, checkAborted);
         this.clusterVersion = clusterVersion;
     }
 
     /** Returns once the guest's CPUs are running. Cleans up on failure. */
     void run(Past past) throws IOException {
-        undoneWhenItFails(() -> steps(past));
+        undoneWhenItFails(
+                replica.manifest().spec().runsOnXen() ? () -> xenSteps(past) : () -> steps(past));
     }
 
     /**
@@ -187,15 +187,17 @@ final class ReplicaStart {
                 () -> connectNetwork(spec));
         checkAborted.run();
         var qmp =
-                startQemu(
-                        QemuCommand.system(
-                                installation.guestSettings(),
-                                installation.machineType(firmware()),
-                                right,
-                                spec,
-                                replica.files(),
-                                replica.taps(),
-                                replica.manifest().nbdPort()));
+                spec.adopted().isPresent()
+                        ? startInLibvirt(false, Map.of())
+                        : startQemu(
+                                QemuCommand.system(
+                                        installation.guestSettings(),
+                                        installation.machineType(firmware()),
+                                        right,
+                                        spec,
+                                        replica.files(),
+                                        replica.taps(),
+                                        replica.manifest().nbdPort()));
         checkAborted.run();
         gate.openNow(replica.taps(), lease.getAsLong());
         // Final lease check before the guest can send anything (safety.md 11).
@@ -206,10 +208,40 @@ final class ReplicaStart {
         mayRun = true;
         Waiting.reply(qmp.execute("cont", CONTINUE_LIMIT));
         if (!replica.toRunning()) {
-            throw ended("QEMU", Role.QEMU);
+            throw processes.ended("QEMU", Role.QEMU);
         }
         replica.leashes().mayBePaused();
         log.info("{} is running", right);
+    }
+
+    private void xenSteps(Past past) throws IOException {
+        var spec = replica.manifest().spec();
+        // The storage daemon has to mount its exports.
+        confined = false;
+        checkAborted.run();
+        startStorage(
+                replica.right(),
+                spec,
+                (all, epoch) -> disks.prepare(all, epoch, past),
+                all(spec),
+                past.ran());
+        var guest = new XenGuest(replica);
+        guest.create(new StorageDaemon(settings, replica.storageQmp()));
+        gate.release(replica.taps());
+        gate.guard(replica.taps(), false);
+        checkAborted.run();
+        gate.openNow(replica.taps(), lease.getAsLong());
+        replica.leashes().extend(lease.getAsLong());
+        replica.continuing();
+        mayRun = true;
+        guest.resume();
+        // Only now: a later process of the node would leave a paused domain as it is.
+        replica.record(replica.manifest().toRunning());
+        if (!replica.toRunning()) {
+            throw processes.ended("The storage daemon", Role.STORAGE);
+        }
+        replica.watchMain();
+        log.info("{} is running on Xen", replica.right());
     }
 
     private void secondarySteps(RunRight primary, Past past) throws IOException {
@@ -237,14 +269,7 @@ final class ReplicaStart {
                 DiskFiles.openAnywhere(spec),
                 false);
         access.toDisks(DiskFiles.shared(spec));
-        var qmp =
-                startQemu(
-                        PairCommand.target(
-                                installation.guestSettings(),
-                                installation.machineType(firmware()),
-                                replica.manifest(),
-                                replica.files(),
-                                disks.sizes(spec)));
+        var qmp = startTarget(disks.sizes(spec));
         checkAborted.run();
         offerResync(storageQmp());
         waits(
@@ -283,7 +308,7 @@ final class ReplicaStart {
         replica.record(replica.manifest().toRunning());
         replica.continuing();
         if (!replica.toRunning()) {
-            throw ended("QEMU", Role.QEMU);
+            throw processes.ended("QEMU", Role.QEMU);
         }
         log.info("{} is waiting for {} at {}", replica.right(), primary, at);
     }
@@ -307,7 +332,7 @@ final class ReplicaStart {
         replica.record(replica.manifest().toRunning());
         replica.continuing();
         if (!replica.toRunning()) {
-            throw ended("The storage daemon", Role.STORAGE);
+            throw processes.ended("The storage daemon", Role.STORAGE);
         }
         replica.watchMain();
         log.info("{} is waiting for a disk sync from {} at {}", right, primary, at);
@@ -336,14 +361,7 @@ final class ReplicaStart {
             replica.record(replica.manifest().withTaps(taps));
             connectMute(false);
             checkAborted.run();
-            var qmp =
-                    startQemu(
-                            PairCommand.target(
-                                    installation.guestSettings(),
-                                    installation.machineType(firmware()),
-                                    replica.manifest(),
-                                    replica.files(),
-                                    Map.of()));
+            var qmp = startTarget(Map.of());
             return new MigrationTarget(settings, replica, new PairQmp(replica.right(), () -> qmp))
                     .listen();
         } catch (IOException | RuntimeException | Error e) {
@@ -418,9 +436,9 @@ final class ReplicaStart {
         // Safe in parallel: the daemon opens disks only on request.
         Waiting.both(
                 () -> {
-                    startUnderLeash(Role.STORAGE, QemuCommand.storage(settings, files));
+                    processes.start(Role.STORAGE, QemuCommand.storage(settings, files));
                     qmp.set(
-                            connect(
+                            processes.connect(
                                     "The storage daemon",
                                     Role.STORAGE,
                                     replica.connections()::connectStorage));
@@ -439,6 +457,42 @@ final class ReplicaStart {
         replica.record(replica.manifest().withNbdPort(port));
     }
 
+    /**
+     * @param elsewhere the sizes of the disks that the source still has open, by their numbers
+     */
+    private QmpClient startTarget(Map<Integer, Long> elsewhere) throws IOException {
+        return replica.manifest().spec().adopted().isPresent()
+                ? startInLibvirt(true, elsewhere)
+                : startQemu(
+                        PairCommand.target(
+                                installation.guestSettings(),
+                                installation.machineType(firmware()),
+                                replica.manifest(),
+                                replica.files(),
+                                elsewhere));
+    }
+
+    private QmpClient startInLibvirt(boolean guestArrives, Map<Integer, Long> elsewhere)
+            throws IOException {
+        var spec = replica.manifest().spec();
+        var arguments =
+                new ArrayList<String>(guestArrives ? List.of("-incoming", "defer") : List.of());
+        all(spec)
+                .forEach(k ->
+                        arguments.addAll(
+                                PairCommand.diskNodes(settings, replica.manifest(), elsewhere, k)));
+        log.info(
+                "{} is starting in libvirt with the extra arguments {}",
+                replica.right(),
+                arguments);
+        var directory = replica.libvirt().prepare();
+        if (spec.tpmDisk().isPresent()) {
+            startTpm(guestArrives);
+        }
+        processes.hold(replica.libvirt().launchQemu(directory, arguments));
+        return processes.connect("QEMU", Role.QEMU, replica.connections()::connectQemu);
+    }
+
     private QmpClient startQemu(List<String> command) throws IOException {
         SeedMedium.write(replica);
         log.info("{} is starting with command line {}", replica.right(), command);
@@ -446,8 +500,8 @@ final class ReplicaStart {
             startTpm(command.contains("-incoming"));
         }
         access.beforeQemu(confined);
-        startUnderLeash(Role.QEMU, command);
-        var qmp = connect("QEMU", Role.QEMU, replica.connections()::connectQemu);
+        processes.start(Role.QEMU, command);
+        var qmp = processes.connect("QEMU", Role.QEMU, replica.connections()::connectQemu);
         access.afterQemuStarted();
         if (command.contains("-incoming")) {
             installation.refuseOtherAccelerator(
@@ -462,86 +516,8 @@ final class ReplicaStart {
         if (!guestArrives) {
             emulator.restore();
         }
-        startUnderLeash(Role.TPM, emulator.command());
-        awaitSocket("The TPM emulator", Role.TPM, replica.files().tpmSocket());
-    }
-
-    /** The leash receives every lease grant from the outset, however long the launch takes. */
-    private void startUnderLeash(Role role, List<String> command) throws IOException {
-        replica.leashes().begins(Optional.of(role));
-        try {
-            var leashed =
-                    Leash.start(
-                            settings,
-                            replica.files(),
-                            role,
-                            () -> {
-                                checkAborted.run();
-                                return lease.getAsLong();
-                            },
-                            role == Role.QEMU
-                                    ? QemuCommand.environment(
-                                            replica.manifest().spec(), Instant.now())
-                                    : List.of(),
-                            command);
-            replica.record(
-                    switch (role) {
-                        case STORAGE -> replica.manifest().withStorage(leashed);
-                        case QEMU -> replica.manifest().withQemu(leashed);
-                        case TPM -> replica.manifest().withTpm(leashed);
-                    });
-        } finally {
-            replica.leashes().begins(Optional.empty());
-        }
-    }
-
-    private interface Connect {
-        QmpClient with(Duration patience);
-    }
-
-    /** Polls the leash status as well, so that an early exit is reported without a timeout. */
-    private void awaitSocket(String program, Role role, Path socket) {
-        var end = System.nanoTime() + settings.patience().toNanos();
-        while (!Files.exists(socket)) {
-            checkAborted.run();
-            if (LeashStatus.read(replica.files().leashStatus(role))
-                    .map(LeashStatus::isOver)
-                    .orElse(true)) {
-                throw ended(program, role);
-            }
-            if (System.nanoTime() > end || !Waiting.millis(2)) {
-                throw new HypervisorException(
-                        program
-                                + " did not open its socket within "
-                                + settings.patience().toSeconds()
-                                + " s. The server is overloaded or its storage is not responding.",
-                        true);
-            }
-        }
-    }
-
-    private QmpClient connect(String program, Role role, Connect connect) {
-        awaitSocket(program, role, replica.files().qmp(role));
-        try {
-            return connect.with(settings.patience());
-        } catch (QmpException e) {
-            throw new HypervisorException(
-                    program + " is not responding on QMP: " + e.getMessage() + "; " + words(role),
-                    true);
-        }
-    }
-
-    private HypervisorException ended(String program, Role role) {
-        var status =
-                LeashStatus.read(replica.files().leashStatus(role))
-                        .map(LeashStatus::words)
-                        .orElse("cause unknown");
-        return new HypervisorException(
-                program + " exited during startup (" + status + "): " + words(role), true);
-    }
-
-    private String words(Role role) {
-        return replica.files().lastWords(role);
+        processes.start(Role.TPM, emulator.command());
+        processes.awaitSocket("The TPM emulator", Role.TPM, replica.files().tpmSocket());
     }
 
     private void undo() {

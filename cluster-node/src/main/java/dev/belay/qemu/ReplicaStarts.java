@@ -5,6 +5,8 @@ import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.host.XenHost;
+import dev.belay.qemu.libvirt.DomainCheck;
 import dev.belay.qemu.replica.Manifest;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.ReplicaFiles;
@@ -97,6 +99,9 @@ final class ReplicaStarts {
             return known.get();
         }
         var illegal = SpecCheck.illegal(spec);
+        if (spec.runsOnXen() != XenHost.isDom0()) {
+            throw new HypervisorException(DomainCheck.problems(spec).getFirst(), true).neverRan();
+        }
         if (!illegal.isEmpty()) {
             throw new HypervisorException(String.join(" ", illegal), false).neverRan();
         }

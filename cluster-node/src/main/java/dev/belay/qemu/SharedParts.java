@@ -45,7 +45,7 @@ record SharedParts(
                 names,
                 gate,
                 legs,
-                new Remains(gate, legs),
+                new Remains(gate, legs, settings.runDir()),
                 new GrantedLeases(settings.killBudget()),
                 new VmWork(),
                 replicas,

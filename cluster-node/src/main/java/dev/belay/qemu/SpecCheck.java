@@ -14,6 +14,7 @@ import dev.belay.qemu.disk.ImportedDisks;
 import dev.belay.qemu.disk.LegPaths;
 import dev.belay.qemu.disk.LegRoom;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.libvirt.DomainCheck;
 import dev.belay.qemu.network.SpanningTree;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.network.VlanPort;
@@ -164,7 +165,12 @@ public final class SpecCheck {
                                             + " To start an existing VM without it, run: belay vm eject %s %s."
                                                     .formatted(spec.name(), drive.name())));
         }
-        spec.hardware().cpu().flatMap(installation::cpuProblem).ifPresent(problems::add);
+        spec.hardware()
+                .cpu()
+                .filter(_ -> spec.adopted().isEmpty())
+                .flatMap(installation::cpuProblem)
+                .ifPresent(problems::add);
+        problems.addAll(DomainCheck.problems(spec));
         if (spec.tpmDisk().isPresent() && !Files.isExecutable(settings.swtpm())) {
             problems.add(
                     "This server has no TPM emulator. Install the swtpm package, or set tpm: no.");
@@ -239,7 +245,9 @@ public final class SpecCheck {
     }
 
     private void checkFirmware(VmSpec spec, List<String> problems, List<String> warnings) {
-        if (spec.boot().isPresent() || spec.disks().getFirst().path().isEmpty()) {
+        if (spec.boot().isPresent()
+                || spec.adopted().isPresent()
+                || spec.disks().getFirst().path().isEmpty()) {
             return;
         }
         var disk = withFormat(spec.disks().getFirst());

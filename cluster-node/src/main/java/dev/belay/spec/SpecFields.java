@@ -72,7 +72,7 @@ public final class SpecFields {
                 nic.remove("ipv6");
             }
         }
-        for (var name : List.of("description", "tags", "after")) {
+        for (var name : List.of("description", "tags", "after", "adopted")) {
             if (!fields.path(name).isTextual() && fields.path(name).isEmpty()) {
                 fields.remove(name);
             }

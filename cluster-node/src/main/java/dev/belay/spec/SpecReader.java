@@ -27,6 +27,7 @@ import dev.belay.model.Shutdown;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -61,7 +62,8 @@ public final class SpecReader {
 
     /** All fields that {@code vm show --json} prints. */
     private static final Set<String> SHOWN =
-            Stream.concat(SpecFields.STATUS.stream(), SpecFields.names().stream())
+            Stream.of(SpecFields.STATUS, SpecFields.names(), List.of("adopted"))
+                    .flatMap(Collection::stream)
                     .collect(Collectors.toUnmodifiableSet());
 
     private final List<Fault> faults = new ArrayList<>();

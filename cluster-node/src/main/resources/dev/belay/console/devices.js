@@ -18,7 +18,10 @@ export const isGuestDisk = (/** @type {Disk} */ disk) => disk.bus !== 'FLASH' &&
 
 /** @type {(vm: Vm, me: Session) => unknown} */
 export const devices = (vm, me) => {
-  const canChange = mayOrder(me) && vm.state === 'Stopped';
+  const canChange = mayOrder(me) && vm.state === 'Stopped' && !vm.adopted;
+  const hint = vm.adopted
+    ? `To change devices, shut down the VM, edit it in libvirt, and run belay vm change ${vm.name} --from-libvirt on that server.`
+    : 'Shut down the VM to add or remove devices, or to change a NIC.';
   return html`<section id="devices"><h2>Devices</h2>
     ${items([
     ...vm.disks.filter(isGuestDisk).map((disk) => item(`Disk ${disk.name}`,
@@ -28,7 +31,7 @@ export const devices = (vm, me) => {
     ...vm.nics.map((nic) => item(`NIC on ${nic.bridge}`,
       [nic.vlan && `VLAN ${nic.vlan}`, nic.address, nic.mac, nic.model.toLowerCase()].filter(Boolean).join(', '), canChange ? changeNic(vm, nic) : nothing)),
   ], 'No disks or NICs.')}
-    ${canChange ? additions(vm) : mayOrder(me) ? html`<p class="soft">Shut down the VM to add or remove devices, or to change a NIC.</p>` : nothing}</section>`;
+    ${canChange ? additions(vm) : mayOrder(me) ? html`<p class="soft">${hint}</p>` : nothing}</section>`;
 };
 
 /**

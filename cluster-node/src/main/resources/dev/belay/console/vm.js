@@ -23,13 +23,14 @@ export function view({ overview: { nodes, vms }, me, vm, failovers, tasks, plans
     ${headline(tone, sign, `${name} is ${word}`, vm.explanation)}
     <p class="actions">${mayOrder(me) ? html`${orders(vm, nodes)} ${change(vm)}` : nothing}
       ${mayOrder(me) && vm.screen && vm.primary ? html`<a class="button" href="#/screen/${name}">Screen</a>` : nothing}
-      <a class="button" href="#/terminal/${name}">Serial console</a></p>
+      ${vm.adopted ? nothing : html`<a class="button" href="#/terminal/${name}">Serial console</a>`}</p>
     ${map(nodes.map((node) => ({ ...node, ifItDies: null })), [line])}
     <h2>Configuration</h2>
     <dl>
       ${vm.description ? html`<dt>Description</dt><dd>${vm.description}</dd>` : nothing}
       ${vm.tags ? html`<dt>Tags</dt><dd>${vm.tags.map((tag) => html`<span class="tag">${tag}</span> `)}</dd>` : nothing}
       <dt>Protection level</dt><dd>${vm.level.toLowerCase()}: ${levels[vm.level]}</dd>
+      ${vm.adopted ? html`<dt>In libvirt</dt><dd>${vm.adopted.domain}. Open its screen in virt-manager.</dd>` : nothing}
       <dt>Resources</dt><dd>${plural(vm.cpus, 'CPU')}, ${gib(vm.memoryMiB)}</dd>
       ${vm.after ? html`<dt>Starts after</dt><dd>${vm.after.join(', ')}</dd>` : nothing}
       ${vm.placement.apart ? html`<dt>Anti-affinity group</dt><dd>${vm.placement.apart}</dd>` : nothing}
@@ -43,7 +44,7 @@ export function view({ overview: { nodes, vms }, me, vm, failovers, tasks, plans
     <p class="actions"><a class="button" href="#/activity/${name}">Events of ${name}</a></p>`;
 }
 
-function orders({ name, desired, state, level, primary, secondary }, nodes) {
+function orders({ name, desired, state, level, primary, secondary, adopted }, nodes) {
   const path = `vms/${name}`;
   const abrupt = 'The guest will not shut down cleanly. Data not yet written to disk will be lost.';
   const forced = html`${button('Power off', { title: `Power off ${name}?`, text: abrupt, path: `${path}/stop?kill=true` })}
@@ -52,7 +53,7 @@ function orders({ name, desired, state, level, primary, secondary }, nodes) {
   if (state === 'Stopping' || (desired === 'STOPPED' && state !== 'Stopped')) return html`${reboot} ${forced}`;
   if (desired === 'STOPPED') {
     return html`${button('Start', { title: `Start ${name}?`, text: 'Belay selects the server automatically.', path: `${path}/start` })}
-      ${button('Delete', { title: `Delete ${name}?`, text: 'Its disks are kept, and a new VM with the same name can reuse them.', method: 'DELETE', path })}`;
+      ${button('Delete', { title: `Delete ${name}?`, text: adopted ? `This also removes it from libvirt on all servers. To keep it there, run belay vm release ${name} instead.` : 'Its disks are kept, and a new VM with the same name can reuse them.', method: 'DELETE', path })}`;
   }
   const others = nodes.filter((node) => node.role === 'server' && node.name !== primary && !isLost(node));
   return html`${button('Shut down', { title: `Shut down ${name}?`, text: 'If the guest does not shut down in time, the VM is powered off.', path: `${path}/stop` })}

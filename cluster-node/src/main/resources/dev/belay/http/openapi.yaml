@@ -541,6 +541,63 @@ paths:
         '409': {$ref: '#/components/responses/Conflict'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
+  /adoptions:
+    post:
+      tags: [VMs]
+      operationId: adoptVm
+      x-role: admin
+      summary: Adopt a shut-off libvirt VM of the server that receives the request
+      description: 'The response streams JSON lines: percent and warning, then done or error. The adopted VM is stopped.'
+      parameters:
+        - {name: dryRun, in: query, description: Only check the VM, schema: {type: boolean, default: false}}
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/Adoption'}}
+          application/yaml: {schema: {$ref: '#/components/schemas/Adoption'}}
+      responses:
+        '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/AdoptionStep'}}}}
+        '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/release:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    post:
+      tags: [VMs]
+      operationId: releaseVm
+      x-role: admin
+      summary: Give a stopped, adopted VM back to libvirt on the server that receives the request
+      responses:
+        '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/AdoptionStep'}}}}
+        '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/from-libvirt:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    post:
+      tags: [VMs]
+      operationId: changeVmFromLibvirt
+      x-role: admin
+      summary: Take over the edited libvirt definition of a stopped VM from the server that receives the request
+      responses:
+        '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/AdoptionStep'}}}}
+        '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
   /imports:
     post:
       tags: [VMs]
@@ -1602,6 +1659,23 @@ components:
         system: {type: string, description: linux or windows. Required if the source does not say}
         networks: {type: array, maxItems: 256, items: {type: string}, description: 'Each is [SOURCE=]BRIDGE[:VLAN]'}
         disks: {type: array, maxItems: 256, items: {type: string}, description: 'Each is [ID=]PATH, with an absolute path'}
+    Adoption:
+      type: object
+      required: [domain]
+      properties:
+        domain: {type: string, maxLength: 255, description: The VM's name in libvirt}
+        name: {type: string, description: Its name in Belay. Defaults to the libvirt name in lower case}
+        mirror: {type: boolean, description: Copy the disks and replicate them. Otherwise they must be on shared storage}
+    AdoptionStep:
+      type: object
+      required: [done]
+      properties:
+        done: {type: boolean}
+        percent: {type: integer, format: int32}
+        warning: {type: string}
+        error: {type: string, description: 'Why it failed, and what to do'}
+        server: {type: string}
+        message: {type: string, description: The result}
     ImportStep:
       type: object
       required: [done]
@@ -1861,6 +1935,14 @@ components:
         description: {type: string, maxLength: 1000, description: One line about the VM}
         tags: {type: array, items: {type: string}, maxItems: 16}
         after: {type: array, items: {type: string}, maxItems: 16, description: The VMs that start before this one}
+        adopted:
+          type: object
+          description: Present only if libvirt launches the VM
+          required: [driver, domain, uuid]
+          properties:
+            driver: {type: string, enum: [QEMU, XEN]}
+            domain: {type: string}
+            uuid: {type: string}
         timeZone: {type: string, description: Present only if set}
         placement: {allOf: [{$ref: '#/components/schemas/Placement'}]}
         kernel: {type: string, nullable: true}

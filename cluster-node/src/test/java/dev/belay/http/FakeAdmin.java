@@ -58,6 +58,7 @@ import dev.belay.entity.Reply;
 import dev.belay.feature.access.AccessControl;
 import dev.belay.feature.access.AccessFeature;
 import dev.belay.feature.access.AccountStore;
+import dev.belay.feature.adoption.AdoptionFeature;
 import dev.belay.feature.alert.AlertFeature;
 import dev.belay.feature.alert.Delivery;
 import dev.belay.feature.backup.BackupFeature;
@@ -849,6 +850,7 @@ public final class FakeAdmin
                         UpgradeFeature.resources(api, this, () -> Optional.of("a")),
                         ImageFeature.resources(api, this::addImage, transfers),
                         ImportFeature.resources(api, staging),
+                        AdoptionFeature.resources(api, staging),
                         MembershipFeature.resources(api, members()),
                         AlertFeature.resources(() -> deliveries));
         return HttpApi.create(

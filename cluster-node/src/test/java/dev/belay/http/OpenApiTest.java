@@ -235,7 +235,7 @@ class OpenApiTest {
         // Present only when they are set.
         names.addAll(
                 List.of(
-                        "secureBoot2023 vapic cpu uuid rng tpm generationId timeZone description tags after"
+                        "secureBoot2023 vapic cpu uuid rng tpm generationId timeZone description tags after adopted"
                                 .split(" ")));
         assertThat(properties("VM")).containsExactlyInAnyOrderElementsOf(names);
         for (var component : own) {

@@ -56,7 +56,7 @@ class PairsTest {
         Files.createDirectories(files.dir());
         // Never continued, so that nobody watches it.
         var manifest = Manifest.starting(PRIMARY, spec(), List.of(), List.of());
-        replica = new Replica(manifest, files, new Remains(gate, legs), _ -> {});
+        replica = new Replica(manifest, files, new Remains(gate, legs, settings.runDir()), _ -> {});
     }
 
     @Test

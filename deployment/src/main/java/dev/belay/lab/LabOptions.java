@@ -85,6 +85,11 @@ public final class LabOptions {
         return with(copy -> copy.program = List.copyOf(words));
     }
 
+    /** The default for {@link #withProgram}. */
+    public static List<String> realNode() {
+        return NodeFiles.installedProgram();
+    }
+
     /** More environment variables for the nodes, on top of this process's own {@code BELAY_*}. */
     public LabOptions withEnvironment(Map<String, String> variables) {
         return with(copy -> copy.environment = Map.copyOf(variables));

@@ -46,6 +46,7 @@ final class Concerns {
         found.addAll(VmConcerns.of(others, conditions, view));
         seen.badBackups().forEach(plan -> found.add(BackupConcern.of(plan, conditions)));
         found.addAll(seen.notices());
+        found.addAll(VmConcerns.edits(seen.vms(), view));
         Spread.concern(seen).ifPresent(found::add);
         seen.vms().stream()
                 .filter(vm -> conditions.get(name(vm)) == Condition.STOPPING)

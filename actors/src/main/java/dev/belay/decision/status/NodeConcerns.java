@@ -162,7 +162,9 @@ final class NodeConcerns {
                 "Server %s has an unhealthy component".formatted(node.name()),
                 ServerExplanation.asSentence(ServerExplanation.sick(part)),
                 switch (part.kind()) {
-                    case DISK, DRIVE, MEMORY ->
+                    case DISK ->
+                            "Free up space if the disk is full, or else replace it. VMs migrate away automatically where possible.";
+                    case DRIVE, MEMORY ->
                             "Replace the component. VMs migrate away automatically where possible.";
                     case UPLINK -> "Check the cable, the NIC and the switch.";
                     case TEMPERATURE -> "Check the fans and the room temperature.";

@@ -3,6 +3,7 @@ package dev.belay.decision.status;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
+import dev.belay.decision.vm.fit.StartProofs;
 import dev.belay.decision.vm.life.VmRecovery;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.BackingOff;
@@ -21,6 +22,7 @@ import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.decision.vm.words.Explanation;
 import dev.belay.model.VmName;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -59,6 +61,22 @@ final class VmConcerns {
                         : "Check the VM's events: belay events " + names.getFirst(),
                 Cause.names(vms, conditions, true),
                 Cause.names(vms, conditions, false));
+    }
+
+    /** Reports definitions that were edited in libvirt. */
+    static List<Concern> edits(Collection<Present> vms, ClusterView view) {
+        return vms.stream()
+                .map(vm -> vm.vm().spec())
+                .flatMap(spec ->
+                        StartProofs.notice(spec, view).stream()
+                                .map(edit ->
+                                        Concern.notice(
+                                                "libvirt/" + spec.name(),
+                                                Kind.VM,
+                                                spec.name() + " was edited in libvirt",
+                                                "Belay still uses the previous definition.",
+                                                edit)))
+                .toList();
     }
 
     static Concern stopping(Present vm, ClusterView view) {

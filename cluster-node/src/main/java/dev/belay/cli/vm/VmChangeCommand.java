@@ -92,9 +92,22 @@ final class VmChangeCommand extends VmSubcommand {
             description = "Anti-affinity group. '' removes it")
     private Optional<String> apart = Optional.empty();
 
+    @Option(
+            names = "--from-libvirt",
+            description =
+                    "For an adopted VM: take over the definition that was edited on this server")
+    private boolean fromLibvirt;
+
     @Override
     public Integer call() {
         var fields = fields();
+        if (fromLibvirt) {
+            if (name.isEmpty() || file.isPresent() || !fields.isEmpty()) {
+                throw new ParameterException(
+                        spec.commandLine(), "--from-libvirt takes a VM name and no other changes.");
+            }
+            return run(session -> AdoptionCommands.post(session, name.get(), "/from-libvirt"));
+        }
         if (name.isPresent() && file.isEmpty() && fields.isEmpty() && SpecEditor.hasTerminal()) {
             return run(session -> SpecEditor.edit(session, name.get()));
         }

@@ -40,6 +40,8 @@ import picocli.CommandLine.TypeConversionException;
             SnapshotCommands.Revert.class,
             SnapshotCommands.Clone.class,
             VmImportCommand.class,
+            AdoptionCommands.Adopt.class,
+            AdoptionCommands.Release.class,
             VmVerifyCommand.class,
             VmAddressesCommand.class,
             VmScreenCommand.class,

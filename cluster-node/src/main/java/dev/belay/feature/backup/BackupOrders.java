@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -50,7 +51,12 @@ final class BackupOrders {
 
     /** As people write it, with the images of the backup. */
     private static String specification(VmSpec spec, String folder) {
-        var fields = SpecFields.of(spec);
+        // A restored or cloned VM runs on Belay's own QEMU.
+        var fields =
+                SpecFields.of(
+                        spec.adopted().isEmpty()
+                                ? spec
+                                : spec.withAdopted(Optional.empty()).withScreen(Optional.of(true)));
         for (int k = 0; k < spec.disks().size(); k++) {
             if (spec.disks().get(k).kind() == DiskKind.MIRRORED) {
                 var disk = (ObjectNode) fields.path("disks").path(k);

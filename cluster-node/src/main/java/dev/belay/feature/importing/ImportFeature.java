@@ -14,8 +14,7 @@ import java.util.Optional;
 public final class ImportFeature {
     private ImportFeature() {}
 
-    public static Feature of(NodeContext node) {
-        var staging = node.hypervisor().map(_ -> new Staging(node.settings()));
+    public static Feature of(NodeContext node, Optional<Staging> staging) {
         return new Feature(
                 api -> resources(api, staging),
                 staging.stream()

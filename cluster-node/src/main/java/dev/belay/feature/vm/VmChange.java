@@ -49,6 +49,7 @@ record VmChange(VmCreation creation) {
                                             .orElse(disk))
                             .toList();
             return spec.withDisks(disks)
+                    .withAdopted(now.adopted())
                     .withDefaultVapicOf(now)
                     .withDefaultRefresh(now.cloudNetwork().refreshNetwork())
                     .withScreen(
@@ -179,7 +180,8 @@ record VmChange(VmCreation creation) {
                                         .withLatencyBudgetMillis(now.latencyBudgetMillis())
                                         .withShutdown(now.shutdown()));
         return asBefore
-                ? CompletableFuture.completedFuture(new VmCreation.Make(wish, List.of()))
+                ? CompletableFuture.completedFuture(
+                        new VmCreation.Make(wish, creation.unknownPredecessors(wish, List.of())))
                 : creation.examine(wish, withoutSpentImages(vm, wish), List.of())
                         .thenCompose(
                                 make -> creation.keepingSizes(make.spec()).thenApply(_ -> make));

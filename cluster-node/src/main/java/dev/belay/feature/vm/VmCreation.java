@@ -145,7 +145,7 @@ record VmCreation(
                 .findFirst();
     }
 
-    private void refuseTooMany(List<VmSpec> wished) {
+    void refuseTooMany(List<VmSpec> wished) {
         var there = reader.vms();
         if (there.size() + wished.size() <= most) {
             return;
@@ -256,6 +256,16 @@ record VmCreation(
      * @param needed the same VM without the images that it no longer reads
      */
     CompletionStage<Make> examine(VmSpec spec, VmSpec needed, List<VmSpec> together) {
+        refuseConflicts(spec, together);
+        return answered(queries.check(needed))
+                .thenApply(answers -> {
+                    servers.refuseIfNoneFits(spec, answers);
+                    return new Make(
+                            FileFormats.fix(spec, answers), warnings(spec, together, answers));
+                });
+    }
+
+    void refuseConflicts(VmSpec spec, List<VmSpec> together) {
         servers.refuseUnknownNames(spec);
         refuseIfItNeverCould(spec);
         refuseCircularOrder(spec, together);
@@ -270,12 +280,6 @@ record VmCreation(
         if (!faults.isEmpty()) {
             throw RequestBody.invalid(Code.INVALID_SPEC, faults);
         }
-        return answered(queries.check(needed))
-                .thenApply(answers -> {
-                    servers.refuseIfNoneFits(spec, answers);
-                    return new Make(
-                            FileFormats.fix(spec, answers), warnings(spec, together, answers));
-                });
     }
 
     void refuseCircularOrder(VmSpec spec, List<VmSpec> together) {
@@ -297,6 +301,17 @@ record VmCreation(
                 });
     }
 
+    /** A start order may name a VM that is created later, but a typo is more likely. */
+    List<String> unknownPredecessors(VmSpec spec, List<VmSpec> together) {
+        return spec.after().stream()
+                .filter(caller::mayAskFor)
+                .filter(name ->
+                        known(name).isEmpty()
+                                && together.stream().noneMatch(other -> other.name().equals(name)))
+                .map("There is no VM named '%s', so the start order ignores it for now."::formatted)
+                .toList();
+    }
+
     private List<String> warnings(
             VmSpec spec, List<VmSpec> together, Map<ServerName, Fitness> answers) {
         var others = reader.vms().stream().map(other -> other.vm().spec());
@@ -305,6 +320,7 @@ record VmCreation(
                                 spec, Stream.concat(others, together.stream()), caller),
                         ResourceConflicts.warnings(spec, reader.vms()),
                         CloudInitReader.warnings(spec),
+                        unknownPredecessors(spec, together),
                         ServerFit.warnings(spec, answers))
                 .flatMap(List::stream)
                 .toList();

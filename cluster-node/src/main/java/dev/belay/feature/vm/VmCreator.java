@@ -1,7 +1,10 @@
 package dev.belay.feature.vm;
 
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
+import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -23,5 +26,18 @@ public final class VmCreator {
     public CompletionStage<List<List<String>>> create(List<VmSpec> specs) {
         return creation.createStopped(specs)
                 .thenApply(views -> views.stream().map(VmView::warnings).toList());
+    }
+
+    /**
+     * Fails with a problem if the VM conflicts with another one or with a limit. Asks no server.
+     */
+    public void refuseConflicts(VmSpec spec) {
+        creation.refuseTooMany(List.of(spec));
+        creation.refuseConflicts(spec, List.of());
+    }
+
+    /** Sends a request that the caller has checked. */
+    public CompletionStage<VmState> request(VmName vm, VmInput.Request request) {
+        return creation.requests().carry(vm, request);
     }
 }

@@ -148,7 +148,15 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                         .filter(held ->
                                 reader.nodes().stream()
                                         .anyMatch(node -> node.name().equals(held.server())));
-        var refusal = reader.versionRefusal(GUEST_ACCESS_SINCE);
+        var refusal =
+                reader.versionRefusal(GUEST_ACCESS_SINCE)
+                        .or(() ->
+                                vm.vm()
+                                        .spec()
+                                        .adopted()
+                                        .map(_ ->
+                                                "libvirt has the screen, console and guest agent of VM '%s'; use virt-manager or virsh on its server"
+                                                        .formatted(name)));
         return refusal.isPresent() || right.isEmpty()
                 ? CompletableFuture.completedFuture(
                         Reply.conflict(refusal.orElse("VM '%s' is not running".formatted(name))))

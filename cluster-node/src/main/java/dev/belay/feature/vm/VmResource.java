@@ -4,6 +4,7 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.access.Role;
 import dev.belay.decision.vm.fit.ResourceConflicts;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.VmState;
@@ -270,6 +271,15 @@ public final class VmResource {
     }
 
     private CompletionStage<HttpResponse> delete(String name, HttpRequest request) {
+        if (caller.may().role() != Role.ADMIN
+                && reader.vms().stream()
+                        .map(vm -> vm.vm().spec())
+                        .anyMatch(spec ->
+                                spec.name().value().equals(name) && spec.adopted().isPresent())) {
+            throw new ProblemException(
+                    Caller.forbidden(
+                            "Deleting an adopted VM removes it from libvirt, which requires the admin role"));
+        }
         return change(name, new VmInput.Delete(Query.of(request, "force").flag("force", false)));
     }
 

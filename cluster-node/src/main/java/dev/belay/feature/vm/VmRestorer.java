@@ -5,6 +5,8 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
+import dev.belay.http.Problem;
+import dev.belay.http.ProblemException;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.VmName;
@@ -34,6 +36,13 @@ public final class VmRestorer {
     public CompletionStage<?> revert(VmState.Present vm, ObjectNode saved, long restoredBytes) {
         var now = vm.vm().spec();
         var spec = reverted(now, SpecBody.specs(entity(saved)).all().getFirst());
+        if (now.adopted().isPresent() && !names(spec).equals(names(now))) {
+            throw new ProblemException(
+                    Problem.Code.CONFLICT,
+                    "The VM's libvirt definition has other disks than the backup."
+                            + VmResource.UNCHANGED,
+                    "Restore the backup as a new VM: belay vm restore");
+        }
         return creation.examine(spec, List.of())
                 .thenCombine(
                         new DiskPreflight(creation).revert(vm, spec, restoredBytes),
@@ -90,5 +99,9 @@ public final class VmRestorer {
                                 .withGenerationId(
                                         hardware.generationId()
                                                 .map(_ -> UUID.randomUUID().toString())));
+    }
+
+    private static List<String> names(VmSpec spec) {
+        return spec.disks().stream().map(DiskSpec::name).toList();
     }
 }

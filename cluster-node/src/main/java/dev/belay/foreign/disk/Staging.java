@@ -51,6 +51,10 @@ public final class Staging {
         this.freeSpace = freeSpace;
     }
 
+    public QemuSettings settings() {
+        return settings;
+    }
+
     public ServerName server() {
         return new ServerName(settings.serverName());
     }

@@ -1,6 +1,7 @@
 package dev.belay.qemu.disk;
 
 import dev.belay.decision.Past;
+import dev.belay.model.Adopted;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
@@ -294,7 +295,11 @@ public final class LegFiles {
         // needed.
         var sizes = new ArrayList<Long>();
         for (var disk : disks) {
-            sizes.add(size(vm, disk));
+            sizes.add(
+                    spec.adopted()
+                            .filter(_ -> disk.isFlash())
+                            .map(Adopted::flashBytes)
+                            .orElseGet(() -> size(vm, disk)));
         }
         var base =
                 areAsLarge(vm, disks, sizes)

@@ -34,7 +34,7 @@ public final class QemuImg {
     }
 
     /** In bytes: as large as its image, and as it shall be at least. */
-    long size(DiskSpec disk) {
+    public long size(DiskSpec disk) {
         long image =
                 disk.path()
                         .map(path -> told(disk, path, "info").path("virtual-size").asLong())
@@ -66,7 +66,7 @@ public final class QemuImg {
     }
 
     /** Only a measurement for qcow2 leaves out the holes. */
-    private long dataBytes(DiskSpec disk, String image) {
+    public long dataBytes(DiskSpec disk, String image) {
         return told(disk, image, "measure", "-O", "qcow2").path("required").asLong();
     }
 

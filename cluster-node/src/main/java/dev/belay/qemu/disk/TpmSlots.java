@@ -31,13 +31,7 @@ public final class TpmSlots {
     }
 
     public static void save(Disk disk, byte[] state) throws IOException {
-        var record =
-                ByteBuffer.allocate(SLOT)
-                        .putLong(MAGIC)
-                        .putInt(state.length)
-                        .putInt(checksum(state))
-                        .put(state)
-                        .array();
+        var record = slot(state);
         // The only intact slot must not be overwritten first.
         boolean onlyFirstIsIntact =
                 parse(disk.read(SLOT, SLOT)).isEmpty() && parse(disk.read(0, SLOT)).isPresent();
@@ -61,6 +55,20 @@ public final class TpmSlots {
             throw new IOException("both copies of the state fail their checksum");
         }
         return state;
+    }
+
+    /** Returns the start of a disk that holds this state. */
+    public static byte[] image(byte[] state) {
+        return ByteBuffer.allocate(2 * SLOT).put(slot(state)).put(slot(state)).array();
+    }
+
+    private static byte[] slot(byte[] state) {
+        return ByteBuffer.allocate(SLOT)
+                .putLong(MAGIC)
+                .putInt(state.length)
+                .putInt(checksum(state))
+                .put(state)
+                .array();
     }
 
     private static Optional<byte[]> parse(byte[] slot) {

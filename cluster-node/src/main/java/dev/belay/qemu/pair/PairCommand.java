@@ -221,7 +221,6 @@ public final class PairCommand {
             ReplicaFiles files,
             Map<Integer, Long> elsewhere) {
         var spec = manifest.spec();
-        var epoch = manifest.right().epoch();
         // Like any other it is continued by a command, here when the journal has picked it.
         var line =
                 QemuCommand.system(
@@ -230,15 +229,19 @@ public final class PairCommand {
                         spec,
                         files,
                         manifest.taps(),
-                        k -> {
-                            var size = elsewhere.get(k);
-                            return size == null
-                                    ? QemuCommand.onLeg(
-                                            settings, epoch, spec, k, manifest.nbdPort())
-                                    : onStandIn(k, epoch, size);
-                        });
+                        k -> diskNodes(settings, manifest, elsewhere, k));
         line.addAll(List.of("-incoming", "defer"));
         return line;
+    }
+
+    /** The block nodes of a disk, which is a placeholder while another server has it open. */
+    public static List<String> diskNodes(
+            QemuSettings settings, Manifest manifest, Map<Integer, Long> elsewhere, int k) {
+        var size = elsewhere.get(k);
+        var epoch = manifest.right().epoch();
+        return size == null
+                ? QemuCommand.onLeg(settings, epoch, manifest.spec(), k, manifest.nbdPort())
+                : onStandIn(k, epoch, size);
     }
 
     private static List<String> onStandIn(int k, Epoch epoch, long size) {

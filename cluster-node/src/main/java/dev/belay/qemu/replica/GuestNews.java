@@ -70,6 +70,10 @@ final class GuestNews {
         continued = true;
     }
 
+    void markOff() {
+        off = true;
+    }
+
     /** Whether it switched itself off. */
     boolean isOff() {
         return off;
@@ -99,6 +103,8 @@ final class GuestNews {
         switch (name) {
             case "GUEST_PANICKED" -> panicked();
             case "RESET" -> {
+                // libvirt reboots a guest by shutting it down and resetting it.
+                off = false;
                 if (data.path("guest").asBoolean()) {
                     trouble.reset();
                 }
@@ -128,7 +134,10 @@ final class GuestNews {
 
     /** Told by the guest's device: while a disk is copied, the node is one of the copy's. */
     private void ioError(JsonNode data) {
-        var disk = QemuCommand.diskAt(data.path("qom-path").asText());
+        var disk =
+                data.has("qom-path")
+                        ? QemuCommand.diskAt(data.path("qom-path").asText())
+                        : QemuCommand.diskOn(data.path("node-name").asText());
         if (disk.isEmpty()) {
             return;
         }

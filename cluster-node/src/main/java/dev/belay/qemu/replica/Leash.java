@@ -25,6 +25,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -150,6 +151,40 @@ public final class Leash {
             LongSupplier lease,
             List<String> variables,
             List<String> program) {
+        var target = Stream.concat(Stream.of("--"), program.stream()).toList();
+        return launch(settings, files, role, lease, variables, program.getFirst(), target);
+    }
+
+    /** Like {@link #start}, for a QEMU that libvirt has started. */
+    public static Leashed hold(
+            QemuSettings settings, ReplicaFiles files, LongSupplier lease, ProcessId qemu) {
+        return launch(
+                settings,
+                files,
+                Role.QEMU,
+                lease,
+                List.of(),
+                "QEMU",
+                List.of("--hold", qemu.pid() + ":" + qemu.startTicks()));
+    }
+
+    /** Makes the leash stop this Xen domain whenever its child ends. Blocks. */
+    void guardDomain(int id) throws IOException {
+        var reply = say("domain " + id);
+        if (!reply.equals(OK)) {
+            throw new HypervisorException(
+                    "The watchdog cannot guard the Xen domain: " + reply, true);
+        }
+    }
+
+    private static Leashed launch(
+            QemuSettings settings,
+            ReplicaFiles files,
+            Role role,
+            LongSupplier lease,
+            List<String> variables,
+            String program,
+            List<String> target) {
         var command = environment(settings, role);
         command.addAll(variables);
         command.addAll(
@@ -175,28 +210,24 @@ public final class Leash {
         if (role == Role.TPM) {
             command.addAll(List.of("--directory", files.tpmDirectory().toString()));
         }
-        command.add("--");
-        command.addAll(program);
+        command.addAll(target);
         var result = Tool.run(settings.patience(), command);
         if (!result.ok() && result.complaint().contains(TOO_LATE)) {
             log.warn(
                     "Retrying the launch of {}: the lease deadline passed before its watchdog started",
-                    program.getFirst());
-            return start(settings, files, role, lease, variables, program);
+                    program);
+            return launch(settings, files, role, lease, variables, program, target);
         }
         if (!result.ok()) {
             throw new HypervisorException(
-                    program.getFirst()
-                            + " could not be started by its watchdog: "
-                            + result.complaint(),
-                    true);
+                    program + " could not be started by its watchdog: " + result.complaint(), true);
         }
         var status =
                 LeashStatus.read(files.leashStatus(role))
                         .orElseThrow(() ->
                                 new HypervisorException(
                                         "The watchdog for "
-                                                + program.getFirst()
+                                                + program
                                                 + " did not write its status to "
                                                 + files.leashStatus(role)
                                                 + ". Check whether the file system is full.",

@@ -10,7 +10,8 @@ import java.util.Optional;
 /**
  * A leash's last word on its program, read from its status file.
  *
- * @param state {@code running}, {@code expired}, {@code exited:N} or {@code signalled:N}
+ * @param state {@code running}, {@code expired}, {@code gone}, {@code exited:N} or {@code
+ *     signalled:N}
  */
 public record LeashStatus(long leash, long child, long childStart, String state) {
 
@@ -46,6 +47,9 @@ public record LeashStatus(long leash, long child, long childStart, String state)
     public String words() {
         if (leaseExpired()) {
             return "killed by its watchdog because the lease expired";
+        }
+        if (state.equals("gone")) {
+            return "exited; see its log in /var/log/libvirt/qemu";
         }
         if (state.startsWith("exited:")) {
             return "exit status " + state.substring("exited:".length());

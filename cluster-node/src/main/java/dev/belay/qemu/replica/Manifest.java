@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Optional;
 
@@ -89,6 +90,9 @@ public record Manifest(
 
     /** What {@link #main} is, for people. */
     public String program() {
+        if (spec.runsOnXen()) {
+            return "the Xen guest";
+        }
         return isHolder() ? "the storage daemon" : "QEMU";
     }
 
@@ -164,6 +168,11 @@ public record Manifest(
      */
     public void write(Path file) throws IOException {
         var fresh = file.resolveSibling(file.getFileName() + ".tmp");
+        Files.deleteIfExists(fresh);
+        // The specification may contain passwords.
+        Files.createFile(
+                fresh,
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
         Files.write(fresh, StoredJson.MAPPER.writeValueAsBytes(this));
         Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
     }

@@ -60,7 +60,8 @@ public final class QemuCommand {
 
     private static final String UEFI = "uefi0";
     private static final String DEVICE = "vblk";
-    private static final Pattern DEVICE_PATH = Pattern.compile("/" + DEVICE + "(\\d{1,3})(/|$)");
+    private static final Pattern DEVICE_PATH =
+            Pattern.compile("/(?:ua-)?" + DEVICE + "(\\d{1,3})(/|$)");
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private QemuCommand() {}
@@ -481,6 +482,17 @@ public final class QemuCommand {
         return device.find()
                 ? OptionalInt.of(Integer.parseInt(device.group(1)))
                 : OptionalInt.empty();
+    }
+
+    /**
+     * For a QEMU before 9.2, which names only the node. During a sync that is a filter, which could
+     * be on any disk.
+     */
+    static OptionalInt diskOn(String node) {
+        return node.startsWith("libvirt-")
+                ? OptionalInt.empty()
+                : OptionalInt.of(
+                        node.matches("vd\\d{1,3}") ? Integer.parseInt(node.substring(2)) : 0);
     }
 
     public static ObjectNode nbd(String node, String host, int port, String export) {

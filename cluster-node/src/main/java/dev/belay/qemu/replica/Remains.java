@@ -2,6 +2,7 @@ package dev.belay.qemu.replica;
 
 import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.LegFiles;
+import dev.belay.qemu.libvirt.StartDefinition;
 import dev.belay.qemu.network.Gate;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.replica.Manifest.Leashed;
@@ -30,7 +31,10 @@ public final class Remains {
     private final Gate gate;
     private final LegFiles legs;
 
-    public Remains(Gate gate, LegFiles legs) {
+    private final Path runDir;
+
+    public Remains(Gate gate, LegFiles legs, Path runDir) {
+        this.runDir = runDir;
         this.gate = gate;
         this.legs = legs;
     }
@@ -40,6 +44,10 @@ public final class Remains {
      * and the locks of their disks.
      */
     static void kill(ReplicaFiles files, Optional<Manifest> manifest) {
+        // First, so that libvirt cannot add a QEMU after the search.
+        manifest.map(Manifest::spec)
+                .filter(spec -> !spec.runsOnXen())
+                .ifPresent(spec -> LibvirtGuest.withdraw(files, spec));
         var processes = under(files.dir());
         manifest.ifPresent(known -> {
             known.qemu().ifPresent(leashed -> addTo(processes, leashed));
@@ -83,12 +91,32 @@ public final class Remains {
         var processes = new HashSet<ProcessId>();
         manifest.qemu().ifPresent(leashed -> addTo(processes, leashed));
         manifest.tpm().ifPresent(leashed -> addTo(processes, leashed));
+        withdraw(manifest);
         killAll(processes);
         removeTaps(manifest.taps());
     }
 
+    private void withdraw(Manifest manifest) {
+        var right = manifest.right();
+        var files = ReplicaFiles.of(runDir, right.vm(), right.epoch());
+        boolean hasVifs = manifest.spec().runsOnXen() && files.libvirt().isPresent();
+        LibvirtGuest.withdraw(files, manifest.spec());
+        if (hasVifs) {
+            gate.release(manifest.taps());
+        }
+    }
+
+    /** A Xen guest outlives a watchdog that was killed, though without its disks. */
+    void silence(Manifest manifest) {
+        if (manifest.spec().runsOnXen()) {
+            gate.mute(manifest.taps());
+            gate.closeUntilGrant(manifest.taps());
+        }
+    }
+
     /** Taps and overlays; the processes must be gone. */
     void remove(Manifest manifest) {
+        withdraw(manifest);
         removeTaps(manifest.taps());
         removeOverlays(manifest);
     }
@@ -106,6 +134,7 @@ public final class Remains {
     /** All but the taps, which are closed: a next epoch that starts soon takes them over. */
     void removeButTaps(Manifest manifest) {
         gate.close(manifest.taps());
+        withdraw(manifest);
         removeOverlays(manifest);
     }
 
@@ -177,9 +206,11 @@ public final class Remains {
     }
 
     private static boolean belongs(List<String> arguments, String prefix) {
+        var marker = StartDefinition.MARKER + QemuCommand.option(prefix);
         var qmp = "socket,id=qmp0,path=" + QemuCommand.option(prefix);
         for (var i = 0; i < arguments.size(); i++) {
             if (arguments.get(i).startsWith(qmp)
+                    || arguments.get(i).startsWith(marker)
                     || (i > 0
                             && arguments.get(i - 1).equals("--status")
                             && arguments.get(i).startsWith(prefix))) {

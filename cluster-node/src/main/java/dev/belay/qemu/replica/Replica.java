@@ -53,6 +53,7 @@ public final class Replica {
     private final GuestDoors doors = new GuestDoors(this, pauses);
     private final GuestMedia media = new GuestMedia(this);
     private final TpmSaver tpm = new TpmSaver(this);
+    private final LibvirtGuest libvirt = new LibvirtGuest(this);
     private final AtomicBoolean quiet = new AtomicBoolean();
     private volatile Manifest manifest;
 
@@ -132,6 +133,10 @@ public final class Replica {
         return (pair != null || Files.notExists(files.pair())) && leadsGuest();
     }
 
+    public LibvirtGuest libvirt() {
+        return libvirt;
+    }
+
     public TpmSaver tpm() {
         return tpm;
     }
@@ -151,7 +156,9 @@ public final class Replica {
                 right(),
                 isRunning(),
                 isRunning()
-                        ? manifest.program() + " has PID " + pid
+                        ? (manifest.spec().runsOnXen() ? "its storage daemon" : manifest.program())
+                                + " has PID "
+                                + pid
                         : manifest.ended().orElse("not running"),
                 pairRole);
     }
@@ -306,8 +313,9 @@ public final class Replica {
 
     /** What is wrong with a guest that runs, as far as that can be seen; for people. */
     public Optional<String> trouble() {
-        return isRunning() && !isHolder()
+        return isRunning() && (!isHolder() || manifest.spec().runsOnXen())
                 ? news.trouble()
+                        .or(libvirt::hotplug)
                         .or(sleep::trouble)
                         .or(this::cutOff)
                         .or(media::trouble)
@@ -330,6 +338,9 @@ public final class Replica {
 
     /** The state of the guest in QEMU's words; empty: QEMU does not answer. Blocks. */
     Optional<String> guestStatus() {
+        if (manifest.spec().runsOnXen()) {
+            return Optional.of("running");
+        }
         var client = qmp();
         try {
             return Optional.ofNullable(client)
@@ -383,6 +394,9 @@ public final class Replica {
 
     /** Asks the guest once to power off. */
     void powerDown() {
+        if (manifest.spec().runsOnXen()) {
+            new XenGuest(this).shutDown();
+        }
         var client = qmp();
         if (client != null) {
             client.execute("system_powerdown", COMMAND_LIMIT)
@@ -396,13 +410,14 @@ public final class Replica {
     /** Ends a QEMU whose guest is off: it stands until it is told to. */
     private void quit() {
         var client = qmp();
-        if (client != null) {
+        // libvirt ends or resets its own QEMU, unless it is down.
+        if (client != null && manifest.spec().adopted().isEmpty()) {
             client.execute("quit", COMMAND_LIMIT);
         }
         Thread.ofVirtual()
                 .name("quit-" + right().vm())
                 .start(() -> {
-                    if (!awaitEnd(COMMAND_LIMIT)) {
+                    if (!awaitEnd(COMMAND_LIMIT) && news.isOff()) {
                         killMain();
                     }
                 });
@@ -455,7 +470,11 @@ public final class Replica {
     }
 
     void onQemuEvent(String name, JsonNode data) {
-        if (name.equals("SHUTDOWN")) {
+        if (name.equals("SHUTDOWN") && manifest.spec().adopted().isPresent()) {
+            // libvirt does not wait for the TPM's state to be saved.
+            news.onEvent(name, data);
+            afterSavingTpm(() -> {});
+        } else if (name.equals("SHUTDOWN")) {
             afterSavingTpm(() -> news.onEvent(name, data));
         } else {
             news.onEvent(name, data);

@@ -81,6 +81,11 @@ final class ReplicaEnd {
         ProcessHandle.of(replica.main().orElseThrow().program().pid())
                 .ifPresentOrElse(handle -> handle.onExit().thenRun(this::soon), this::soon);
         Thread.ofVirtual().name("watch-" + replica.right().vm()).start(this::withLeash);
+        if (replica.manifest().spec().runsOnXen()) {
+            Thread.ofVirtual()
+                    .name("xen-" + replica.right().vm())
+                    .start(() -> new XenGuest(replica).watch(news::markOff));
+        }
     }
 
     /** Java looks after a process that is not its child every few seconds only. */
@@ -130,6 +135,7 @@ final class ReplicaEnd {
             ended.complete(null);
             return;
         }
+        remains.silence(replica.manifest());
         killTheRest();
         untold = false;
         boolean leaseExpired = last.map(LeashStatus::leaseExpired).orElse(false);

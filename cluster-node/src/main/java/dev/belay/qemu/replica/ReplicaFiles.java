@@ -3,6 +3,7 @@ package dev.belay.qemu.replica;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
 import dev.belay.os.Directories;
+import dev.belay.qemu.libvirt.StartDirectory;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -10,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -109,7 +111,20 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     }
 
     public Path qmp(Role role) {
-        return dir.resolve(role.stem + ".qmp");
+        return (role == Role.QEMU ? qemuSockets() : dir).resolve(role.stem + ".qmp");
+    }
+
+    Path libvirtLink() {
+        return dir.resolve("libvirt");
+    }
+
+    Optional<StartDirectory> libvirt() {
+        return StartDirectory.linkedBy(libvirtLink());
+    }
+
+    /** libvirt's QEMU must not reach the manifest or a watchdog. */
+    private Path qemuSockets() {
+        return libvirt().map(StartDirectory::path).orElse(dir);
     }
 
     /** This empty file exists while a secondary does not flush its overlays. */
@@ -156,12 +171,12 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
 
     /** The socket on which swtpm waits for QEMU. */
     public Path tpmSocket() {
-        return dir.resolve("tpm.sock");
+        return qemuSockets().resolve("tpm.sock");
     }
 
     /** The socket on which QEMU exports the disk for the TPM's state. */
     Path tpmExport() {
-        return dir.resolve("tpm.nbd");
+        return qemuSockets().resolve("tpm.nbd");
     }
 
     /** The working directory of swtpm. */

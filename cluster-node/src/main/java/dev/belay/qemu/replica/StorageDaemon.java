@@ -200,6 +200,14 @@ public final class StorageDaemon {
                                 .put("writable", true)));
     }
 
+    /** Replaces a disk's NBD export with a FUSE mount on this file. */
+    void exportAsFile(RunRight right, VmSpec spec, int k, Path file) {
+        remove(QemuCommand.export(spec, k, right.epoch()), List.of());
+        var export = export(right, spec, k).put("type", "fuse").put("mountpoint", file.toString());
+        export.remove("name");
+        added(spec.disks().get(k), file, send("block-export-add", export));
+    }
+
     /** Closes the disks among these that QEMU opens itself. May be repeated. */
     public void handOver(RunRight right, VmSpec spec, List<Integer> disks) {
         for (var k : disks) {

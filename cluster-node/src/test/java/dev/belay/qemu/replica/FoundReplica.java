@@ -78,7 +78,10 @@ final class FoundReplica {
                         .toRunning();
         var settings = NoQemu.in(dir, Optional.empty());
         var remains =
-                new Remains(new Gate("belay_test", Duration.ofMillis(250)), new LegFiles(settings));
+                new Remains(
+                        new Gate("belay_test", Duration.ofMillis(250)),
+                        new LegFiles(settings),
+                        settings.runDir());
         return new Replica(manifest, files, remains, events::add);
     }
 }

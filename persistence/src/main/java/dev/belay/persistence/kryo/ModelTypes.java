@@ -1,5 +1,6 @@
 package dev.belay.persistence.kryo;
 
+import dev.belay.model.Adopted;
 import dev.belay.model.CardModel;
 import dev.belay.model.CdromSpec;
 import dev.belay.model.CloudInit;
@@ -35,7 +36,7 @@ public final class ModelTypes implements KryoTypes {
         registry.part(102, Epoch.class);
         registry.part(103, Incarnation.class);
         registry.part(104, RunRight.class);
-        registry.growing(105, UsualVm.SPEC, 11, 17, 24);
+        registry.growing(105, UsualVm.SPEC, 11, 17, 25);
         registry.growing(106, UsualVm.DISK, 6, 7, 9);
         registry.growing(107, UsualVm.NIC, 3, 4, 7);
         registry.growing(108, UsualVm.BOOT, 3);
@@ -58,6 +59,8 @@ public final class ModelTypes implements KryoTypes {
         registry.part(125, CloudNetwork.class);
         registry.growing(126, Hardware.LEGACY, 6);
         registry.part(127, Ipv6.class);
+        registry.part(128, Adopted.class);
+        registry.part(129, Adopted.Driver.class);
         registry.since(3, DiskBus.TPM);
         registry.part(130, ClusterImage.class);
         registry.since(2, ClusterImage.class);

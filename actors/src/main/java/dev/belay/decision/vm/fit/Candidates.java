@@ -138,7 +138,7 @@ public final class Candidates {
         }
         return unfit(vm.spec().placement(), memoryMiB, server)
                 .or(() -> beingEnded(vm, server))
-                .or(() -> Optional.ofNullable(server.lacks().get(vm.spec().name())))
+                .or(() -> StartProofs.obstacle(vm.spec(), server))
                 .map(why -> new Refusal(server.name(), why, false));
     }
 

@@ -1,6 +1,7 @@
 package dev.belay.decision.vm.fit;
 
 import dev.belay.decision.vm.state.Rights;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.DiskKind;
@@ -32,14 +33,27 @@ public final class FailoverCandidates {
     public static List<Candidate> of(ServerName server, Collection<Present> vms) {
         var holders = holders(server, vms);
         return vms.stream()
-                .filter(vm -> vm.vm().isWanted())
                 .filter(vm -> vm.vm().spec().placement().allows(server))
-                .filter(vm -> Candidates.hasNewest(vm.vm(), server))
-                .filter(vm -> !isOn(server, Rights.right(vm)))
-                .filter(vm ->
-                        !(vm instanceof VmState.Lockstep) || !isOn(server, Rights.secondary(vm)))
-                .map(vm -> new Candidate(vm.vm().spec(), taken(vm.vm().spec(), holders)))
+                .filter(vm -> vm.vm().spec().adopted().isPresent() || mayTakeOver(server, vm))
+                .map(vm -> new Candidate(needed(vm.vm()), taken(vm.vm().spec(), holders)))
                 .toList();
+    }
+
+    private static boolean mayTakeOver(ServerName server, Present vm) {
+        return vm.vm().isWanted()
+                && Candidates.hasNewest(vm.vm(), server)
+                && !isOn(server, Rights.right(vm))
+                && !(vm instanceof VmState.Lockstep && isOn(server, Rights.secondary(vm)));
+    }
+
+    /**
+     * Servers without a copy check an adopted VM too (see {@link StartProofs}), and need no image
+     * for that.
+     */
+    private static VmSpec needed(Vm vm) {
+        return vm.spec().adopted().isPresent()
+                ? vm.past().withoutSpentImages(vm.spec())
+                : vm.spec();
     }
 
     private static boolean isOn(ServerName server, Optional<RunRight> right) {

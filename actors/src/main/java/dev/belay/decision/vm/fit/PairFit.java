@@ -15,6 +15,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmSpec;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -102,13 +103,30 @@ public final class PairFit {
             List<Refusal> asked) {
         int needed = secondaryMiB(vm.spec(), purpose);
         return elsewhere(vm, purpose, server)
-                .or(() -> Candidates.refusal(vm, needed, server, asked))
+                .or(() ->
+                        Candidates.refusal(
+                                vm,
+                                needed,
+                                isOnlyMirror(vm, purpose, view)
+                                        ? server.withLacks(Map.of(vm.spec().name(), ""))
+                                        : server,
+                                asked))
                 .or(() -> second(vm.spec(), purpose, here, server))
                 .or(() -> tooSick(vm, purpose, here, server))
                 .or(() ->
                         view.disarming()
                                 .map(off -> new Refusal(server.name(), off.inWords(), false)))
                 .or(() -> VmPriority.leftTo(vm.spec(), needed, server, view));
+    }
+
+    /**
+     * With no third server to choose, a copy is worth having even where libvirt cannot start the
+     * VM.
+     */
+    private static boolean isOnlyMirror(Vm vm, PairPurpose purpose, ClusterView view) {
+        return purpose == PairPurpose.MIRROR
+                && vm.spec().adopted().isPresent()
+                && view.servers().size() == 2;
     }
 
     /** Only where the VM is to go on it needs all of itself. */
@@ -176,6 +194,10 @@ public final class PairFit {
     /** What speaks against {@code second} for a VM that runs on {@code first}. */
     static Optional<Refusal> second(
             VmSpec spec, PairPurpose purpose, ServerView first, ServerView second) {
+        if (spec.runsOnXen()) {
+            return Optional.of(
+                    new Refusal(second.name(), "Xen guests cannot be live-migrated", false));
+        }
         return unfit(purpose, second)
                 .or(() ->
                         purpose == PairPurpose.MIRROR
@@ -197,6 +219,19 @@ public final class PairFit {
     private static Optional<String> unlike(VmSpec spec, ServerView first, ServerView second) {
         var one = first.qemu().orElseThrow();
         var other = second.qemu().orElseThrow();
+        if (spec.adopted().isPresent()) {
+            // libvirt pins the machine type, and refuses to start a target that lacks the CPU
+            // model.
+            return spec.hardware()
+                    .cpu()
+                    .filter(_ ->
+                            !CpuIdentity.parse(one.cpu())
+                                    .host()
+                                    .equals(CpuIdentity.parse(other.cpu()).host()))
+                    .map(_ ->
+                            "has other CPU features than %s, and the VM uses the host's CPU (choose a named CPU model in libvirt)"
+                                    .formatted(first.name()));
+        }
         if (!one.version().equals(other.version())) {
             return Optional.of(
                     "has QEMU %s but %s has %s, and the versions must match"

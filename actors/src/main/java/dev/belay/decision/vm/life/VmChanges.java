@@ -44,6 +44,12 @@ final class VmChanges {
                     "VM '%s' was just changed by someone else. Review it and try again"
                             .formatted(wish.name()));
         }
+        if (bypassesLibvirt(vm.spec(), wish)) {
+            return new Rejected<>(
+                    Reason.UNSUPPORTED,
+                    "libvirt defines the hardware of VM '%1$s'. Stop the VM, edit it with virt-manager or virsh edit, then run belay vm change %1$s --from-libvirt on that server"
+                            .formatted(wish.name()));
+        }
         var level = VmLevels.refusal(wish, wish.level());
         if (level.isPresent()) {
             return level.get();
@@ -53,6 +59,26 @@ final class VmChanges {
             case Waiting _ -> whileItRests(steps, wish);
             default -> whileItRuns(state, steps, wish);
         };
+    }
+
+    /** Whether the specification would no longer match an adopted VM's definition. */
+    private static boolean bypassesLibvirt(VmSpec now, VmSpec wish) {
+        if (now.adopted().isEmpty() || !now.adopted().equals(wish.adopted())) {
+            return now.adopted().isPresent() != wish.adopted().isPresent();
+        }
+        return !DiskGrowth.onlyGrows(now, wish)
+                || !withoutAddresses(now)
+                        .equals(
+                                withoutAddresses(wish)
+                                        .withUnseenOf(now)
+                                        .withPlacement(now.placement())
+                                        .withShutdown(now.shutdown())
+                                        .withDisks(now.disks()));
+    }
+
+    private static VmSpec withoutAddresses(VmSpec spec) {
+        return spec.withNics(
+                spec.nics().stream().map(nic -> nic.withAddress(Optional.empty())).toList());
     }
 
     private static Decision<VmEvent, VmAction> whileItRests(VmSteps steps, VmSpec wish) {
@@ -155,6 +181,7 @@ final class VmChanges {
         add(fields, "TPM", has.hasTpm() == wants.hasTpm());
         add(fields, "generation ID", has.generationId().equals(wants.generationId()));
         add(fields, "time zone", has.timeZone().equals(wants.timeZone()));
+        add(fields, "libvirt definition", now.adopted().equals(wish.adopted()));
         add(fields, "system", now.system() == wish.system());
         add(fields, "CD drives", drives(now).equals(drives(wish)));
         add(fields, "firmware", now.firmware() == wish.firmware());

@@ -33,6 +33,14 @@ public final class VmLevels {
 
     /** Why a VM of this spec cannot have the level; it holds of every server. */
     static Optional<Rejected<VmEvent, VmAction>> refusal(VmSpec spec, Level level) {
+        if (level != Level.RESTART && spec.runsOnXen()) {
+            return refused(
+                    "A Xen guest supports only level RESTART. For a higher level, release it and run belay vm import on a KVM server");
+        }
+        if (level == Level.SYSTEM && spec.adopted().isPresent()) {
+            return refused(
+                    "Level SYSTEM requires Belay's own QEMU, but libvirt launches this VM. Use level COMPONENT, or release it and run belay vm import");
+        }
         return switch (level) {
             case RESTART -> Optional.empty();
             case COMPONENT -> onTwo(spec, level);
@@ -67,8 +75,14 @@ public final class VmLevels {
                 spec.disks().stream().filter(disk -> disk.kind() != DiskKind.MIRRORED).findFirst();
         if (alone.isPresent()) {
             return refused(
-                    "Level %s requires mirrored disks, but disk '%s' is %s. Create the VM with disks of kind MIRRORED, or use level RESTART"
-                            .formatted(level, alone.get().name(), alone.get().kind()));
+                    "Level %s requires mirrored disks, but disk '%s' is %s. %s, or use level RESTART"
+                            .formatted(
+                                    level,
+                                    alone.get().name(),
+                                    alone.get().kind(),
+                                    spec.adopted().isPresent()
+                                            ? "Release the VM and adopt it with --mirror"
+                                            : "Create the VM with disks of kind MIRRORED"));
         }
         if (spec.placement().only().stream().distinct().count() == 1) {
             return refused(

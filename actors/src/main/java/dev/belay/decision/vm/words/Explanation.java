@@ -6,6 +6,7 @@ import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.vm.fit.Emptying;
 import dev.belay.decision.vm.fit.OutOfReach;
 import dev.belay.decision.vm.fit.StartOrder;
+import dev.belay.decision.vm.fit.StartProofs;
 import dev.belay.decision.vm.life.VmLevels;
 import dev.belay.decision.vm.state.Refusal;
 import dev.belay.decision.vm.state.Rights;
@@ -127,6 +128,7 @@ public final class Explanation {
         return state instanceof Present s
                 ? VmLevels.unreachable(s.vm().spec())
                         .or(() -> VmLevels.untried(s.vm().spec()))
+                        .or(() -> StartProofs.notice(s.vm().spec(), view).map(edit -> edit + "."))
                         .map(note -> text.endsWith(".") ? text + " " + note : note + " " + text)
                         .orElse(text)
                 : text;

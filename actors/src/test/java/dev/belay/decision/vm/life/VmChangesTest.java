@@ -35,6 +35,7 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.Adopted;
 import dev.belay.model.CdromSpec;
 import dev.belay.model.Desired;
 import dev.belay.model.DiskKind;
@@ -457,5 +458,28 @@ class VmChangesTest {
 
         assertThat(next).isInstanceOf(VmState.Starting.class);
         assertThat(VmLife.vm(next).failures()).isZero();
+    }
+
+    @Test
+    void anAdoptedVmsHardwareChangesOnlyWithItsDefinition() {
+        var spec =
+                MIRROR_SPEC.withAdopted(
+                        Optional.of(new Adopted(Adopted.Driver.QEMU, "web", "id", "<old/>", 0)));
+        var stopped = after(STOPPED, List.of(new VmEvent.SpecChanged(AT, spec)));
+        var edited =
+                spec.withCpus(9)
+                        .withAdopted(
+                                Optional.of(
+                                        new Adopted(
+                                                Adopted.Driver.QEMU, "web", "id", "<new/>", 0)));
+
+        assertThat(refusal(stopped, new VmInput.Change(spec.withCpus(9))))
+                .contains("--from-libvirt");
+        assertThat(refusal(stopped, new VmInput.Change(MIRROR_SPEC))).contains("--from-libvirt");
+        assertThat(changed(stopped, spec.withPriority(7)).spec().priority()).isEqualTo(7);
+        assertThat(changed(stopped, edited).spec()).isEqualTo(edited);
+        assertThat(take(stopped, new VmInput.Start()))
+                .as("before any trial start")
+                .isInstanceOf(Waiting.class);
     }
 }

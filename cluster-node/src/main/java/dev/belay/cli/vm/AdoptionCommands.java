@@ -1,0 +1,88 @@
+package dev.belay.cli.vm;
+
+import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.common.Session;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code belay vm adopt} and {@code belay vm release}. */
+final class AdoptionCommands {
+    private AdoptionCommands() {}
+
+    @Command(
+            name = "adopt",
+            customSynopsis =
+                    "belay vm adopt <domain> [--mirror] [--check] [--name <name>] [options]",
+            description = {
+                "Protect a libvirt VM (KVM or Xen) in place.",
+                "Shut the VM down, and run this on its server as an admin. It keeps its hardware and stays visible in virt-manager, but only Belay can start it. Without --mirror, its disks must be on shared storage. See docs/libvirt.md."
+            },
+            footer =
+                    "%n--name=<name> sets the VM's name in Belay. Default: its libvirt name in lower case.",
+            mixinStandardHelpOptions = true)
+    static final class Adopt extends VmSubcommand {
+        @Parameters(paramLabel = "<domain>", description = "The VM's name in libvirt")
+        private String domain = "";
+
+        @Option(
+                names = "--mirror",
+                description =
+                        "Copy the disks and replicate them to a second server, for level component")
+        private boolean mirror;
+
+        @Option(names = "--check", description = "Only check whether the VM can be adopted")
+        private boolean check;
+
+        @Override
+        public Integer call() {
+            var body =
+                    ApiClient.MAPPER.createObjectNode().put("domain", domain).put("mirror", mirror);
+            takeName().ifPresent(name -> body.put("name", name));
+            return run(session ->
+                    finish(
+                            session,
+                            session.client()
+                                    .lines(
+                                            "POST",
+                                            "/adoptions?dryRun=" + check,
+                                            Optional.of(ApiClient.Content.json(body))),
+                            domain));
+        }
+    }
+
+    @Command(
+            name = "release",
+            description = {
+                "Give an adopted VM back to libvirt.",
+                "Stop the VM, and run this on the server that is to keep it. Mirrored disks are written to new files, and the other servers remove the VM's definition."
+            },
+            mixinStandardHelpOptions = true)
+    static final class Release extends VmSubcommand {
+        @Parameters(paramLabel = "<name>", description = "VM name")
+        private String name = "";
+
+        @Override
+        public Integer call() {
+            return run(session -> post(session, name, "/release"));
+        }
+    }
+
+    static void post(Session session, String name, String action)
+            throws IOException, InterruptedException {
+        finish(session, session.client().lines("POST", ApiPaths.vm(name) + action), name);
+    }
+
+    private static void finish(Session session, BufferedReader lines, String name)
+            throws IOException {
+        var result = session.finish(lines, name).text();
+        session.println(
+                session.json()
+                        ? result
+                        : ApiClient.MAPPER.readTree(result).path("message").asText());
+    }
+}

@@ -1,0 +1,63 @@
+package dev.belay.qemu.host;
+
+import dev.belay.os.Tool;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/** What Xen reports to its control domain (dom0). Blocks. */
+public final class XenHost {
+    private static final Duration LIMIT = Duration.ofSeconds(30);
+    private static final Pattern SHUTDOWN_REASON =
+            Pattern.compile("[0-9a-f-]{36} +(\\d+) +\\S+\\s*$");
+
+    /** The state of a guest. */
+    public enum State {
+        RUNNING,
+        POWERED_OFF,
+        REBOOTED,
+        CRASHED,
+        DESTROYED
+    }
+
+    private XenHost() {}
+
+    public static boolean isDom0() {
+        try {
+            return Files.readString(Path.of("/proc/xen/capabilities")).contains("control_d");
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    /** Returns the memory of the whole server, of which dom0's kernel sees only its own part. */
+    public static Optional<Integer> memoryMiB() {
+        return Optional.of(List.of("xl", "info", "total_memory"))
+                .filter(_ -> isDom0())
+                .map(command -> Tool.run(LIMIT, command).output().strip())
+                .filter(text -> text.matches("\\d{1,9}"))
+                .map(Integer::valueOf);
+    }
+
+    /**
+     * Asks Xen, because libvirt reports a reboot as a shutdown. Without an answer, the guest counts
+     * as running.
+     */
+    public static State state(int domain) {
+        var output =
+                Tool.run(LIMIT, List.of("xl", "list", "-v", Integer.toString(domain))).output();
+        var reason = SHUTDOWN_REASON.matcher(output);
+        if (!reason.find()) {
+            return output.contains("does not exist") ? State.DESTROYED : State.RUNNING;
+        }
+        return switch (reason.group(1)) {
+            case "0" -> State.POWERED_OFF;
+            case "1" -> State.REBOOTED;
+            default -> State.CRASHED;
+        };
+    }
+}

@@ -1,0 +1,247 @@
+package dev.belay.qemu.libvirt;
+
+import dev.belay.model.Adopted;
+import dev.belay.model.CardModel;
+import dev.belay.model.DiskBus;
+import dev.belay.model.DiskKind;
+import dev.belay.model.DiskSpec;
+import dev.belay.model.Firmware;
+import dev.belay.model.GuestSystem;
+import dev.belay.model.Hardware;
+import dev.belay.model.KernelBoot;
+import dev.belay.model.NicSpec;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.replica.HypervisorException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+
+/** A domain's XML, as {@code virsh dumpxml} prints it. Touches no file. */
+public final class Definition {
+    /** Several times the usual size. A message between nodes has to hold two. */
+    static final int MAX_BYTES = 32 * 1024;
+
+    private final String xml;
+    private final Tag domain;
+
+    public Definition(String xml) {
+        if (xml.getBytes(StandardCharsets.UTF_8).length > MAX_BYTES) {
+            throw new HypervisorException(
+                    "The VM's definition exceeds %d KiB. Shorten its description or metadata."
+                            .formatted(MAX_BYTES / 1024),
+                    false);
+        }
+        this.xml = xml;
+        this.domain = Tag.parse(xml);
+        // Both become file names.
+        if (!uuid().matches("[0-9a-f-]{36}") || !name().matches("[^/\\p{Cc}]+")) {
+            throw new HypervisorException("The VM's definition has no valid name and UUID.", false);
+        }
+    }
+
+    public static Definition of(VmSpec spec) {
+        return new Definition(spec.adopted().orElseThrow().definition());
+    }
+
+    public String name() {
+        return domain.text("name");
+    }
+
+    public String uuid() {
+        return domain.text("uuid");
+    }
+
+    /**
+     * Describes the VM with the files that libvirt uses for it, as shared disks.
+     *
+     * @param networks returns a libvirt network's XML by its name
+     * @throws HypervisorException with everything that prevents an adoption
+     */
+    public VmSpec spec(VmName vm, UnaryOperator<String> networks) {
+        var obstacles = AdoptionRules.obstacles(domain, networks);
+        if (!obstacles.isEmpty()) {
+            throw new HypervisorException(String.join(" ", obstacles), false);
+        }
+        boolean usesHostCpu =
+                Set.of("host-model", "host-passthrough", "maximum")
+                        .contains(domain.get("cpu", "mode"));
+        return VmSpec.of(vm, (int) Math.ceilDiv(number(domain.text("memory")), 1024))
+                .withCpus((int) number(domain.text("vcpu")))
+                .withBoot(
+                        given(domain.text("os/kernel"))
+                                .map(kernel ->
+                                        new KernelBoot(
+                                                kernel,
+                                                domain.text("os/initrd"),
+                                                domain.text("os/cmdline"))))
+                .withDisks(disks())
+                .withNics(
+                        domain.all("devices/interface").stream()
+                                .map(nic -> nic(nic, networks))
+                                .toList())
+                .withSystem(
+                        xml.contains("microsoft.com/win/")
+                                ? GuestSystem.WINDOWS
+                                : GuestSystem.LINUX)
+                // Only this value stands for UEFI with a variable store.
+                .withFirmware(hasFlash(domain) ? Firmware.UEFI_SECURE : Firmware.BIOS)
+                .withHardware(
+                        Hardware.LEGACY
+                                .withUuid(Optional.of(uuid()))
+                                .withCpu(Optional.of("host").filter(_ -> usesHostCpu))
+                                .withGenerationId(given(domain.text("genid")))
+                                .withTpm(Optional.of(true).filter(_ -> domain.has("devices/tpm"))))
+                .withAdopted(
+                        Optional.of(
+                                new Adopted(
+                                        isXen(domain) ? Adopted.Driver.XEN : Adopted.Driver.QEMU,
+                                        name(),
+                                        uuid(),
+                                        xml,
+                                        0)));
+    }
+
+    /**
+     * Lists libvirt's files in the order of the VM's disks: the guest's, then UEFI's, then the
+     * TPM's.
+     */
+    public List<DiskSpec> disks() {
+        var disks = new ArrayList<DiskSpec>();
+        for (var disk : disks(domain)) {
+            disks.add(
+                    new DiskSpec(
+                            disk.get("target", "dev"),
+                            DiskKind.SHARED,
+                            Optional.of(source(disk)),
+                            given(disk.get("driver", "type")).orElse("raw"),
+                            0,
+                            disk.has("readonly"),
+                            Set.of("virtio", "xen").contains(disk.get("target", "bus"))
+                                    ? DiskBus.VIRTIO
+                                    : DiskBus.SATA));
+        }
+        if (hasFlash(domain)) {
+            disks.add(
+                    DiskSpec.UEFI_VARIABLES
+                            .withPath(nvram())
+                            .withFormat(given(domain.get("os/nvram", "format")).orElse("raw")));
+        }
+        if (domain.has("devices/tpm")) {
+            disks.add(
+                    DiskSpec.TPM_STATE.withPath(
+                            "/var/lib/libvirt/swtpm/%s/tpm2/tpm2-00.permall".formatted(uuid())));
+        }
+        return disks;
+    }
+
+    private String nvram() {
+        return given(domain.get("os/nvram/source", "file"))
+                .or(() -> given(domain.text("os/nvram")))
+                .orElse("/var/lib/libvirt/qemu/nvram/%s_VARS.fd".formatted(name()));
+    }
+
+    /** Returns the programs, firmware and ISOs that each server needs. */
+    List<String> requiredFiles() {
+        return Stream.concat(
+                        Stream.of(domain.text("devices/emulator"), domain.text("os/loader")),
+                        media(domain))
+                .filter(path -> path.startsWith("/"))
+                .toList();
+    }
+
+    /**
+     * Returns the XML with other files of the same formats, given by the paths that they replace.
+     */
+    public String withFiles(Map<String, Path> files) {
+        var copy = Tag.parse(xml);
+        for (var disk : disks(copy)) {
+            Optional.ofNullable(files.get(source(disk)))
+                    .ifPresent(file -> setSource(disk, "file", file));
+        }
+        Optional.ofNullable(files.get(nvram()))
+                .ifPresent(file ->
+                        copy.child("os").child("nvram").unset("type").setText(file.toString()));
+        return copy.xml();
+    }
+
+    private static NicSpec nic(Tag nic, UnaryOperator<String> networks) {
+        var model =
+                Stream.of(CardModel.values())
+                        .filter(known -> known.name().equalsIgnoreCase(nic.get("model", "type")))
+                        .findFirst()
+                        .orElse(CardModel.VIRTIO);
+        var spec =
+                new NicSpec(
+                        bridge(nic, networks).orElseThrow(),
+                        nic.get("mac", "address"),
+                        Optional.empty(),
+                        model);
+        return nic.has("vlan") ? spec.withVlan((int) number(nic.get("vlan/tag", "id"))) : spec;
+    }
+
+    /** Returns the NIC's bridge; empty if it is not on a plain Linux bridge. */
+    static Optional<String> bridge(Tag nic, UnaryOperator<String> networks) {
+        return switch (nic.get("type")) {
+            case "bridge" -> given(nic.get("source", "bridge"));
+            case "network" ->
+                    Optional.of(Tag.parse(networks.apply(nic.get("source", "network"))))
+                            .filter(network ->
+                                    network.get("forward", "mode").equals("bridge")
+                                            && Stream.of("virtualport", "vlan", "portgroup", "port")
+                                                    .noneMatch(network::has))
+                            .flatMap(network -> given(network.get("bridge", "name")));
+            default -> Optional.empty();
+        };
+    }
+
+    static boolean isXen(Tag domain) {
+        return domain.get("type").equals("xen");
+    }
+
+    static boolean hasFlash(Tag domain) {
+        return (domain.get("os", "firmware").equals("efi")
+                        || domain.get("os/loader", "type").equals("pflash"))
+                && !domain.get("os/loader", "stateless").equals("yes");
+    }
+
+    static List<Tag> disks(Tag domain) {
+        return domain.all("devices/disk").stream()
+                .filter(disk -> disk.get("device").equals("disk"))
+                .toList();
+    }
+
+    static Stream<String> media(Tag domain) {
+        return domain.all("devices/disk").stream()
+                .filter(disk -> !disk.get("device").equals("disk"))
+                .map(Definition::source);
+    }
+
+    static String source(Tag disk) {
+        return disk.get("source", "file") + disk.get("source", "dev");
+    }
+
+    static void setSource(Tag disk, String type, Path path) {
+        disk.set("type", type)
+                .remove("source", "backingStore")
+                .add("source")
+                .set(type.equals("file") ? "file" : "dev", path.toString());
+    }
+
+    private static Optional<String> given(String text) {
+        return Optional.of(text).filter(value -> !value.isBlank());
+    }
+
+    private static long number(String text) {
+        if (!text.matches("\\d{1,12}")) {
+            throw new HypervisorException("The VM's definition has an invalid number.", false);
+        }
+        return Long.parseLong(text);
+    }
+}

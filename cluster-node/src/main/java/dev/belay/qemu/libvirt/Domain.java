@@ -1,0 +1,174 @@
+package dev.belay.qemu.libvirt;
+
+import dev.belay.model.Adopted;
+import dev.belay.model.VmSpec;
+import dev.belay.os.DurableFile;
+import dev.belay.os.Sha256;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Exclusive access to one libvirt domain on this server, until it is closed. Blocks. */
+public final class Domain implements AutoCloseable {
+    private static final Logger log = LoggerFactory.getLogger(Domain.class);
+
+    /** Shared by the whole process, as libvirt is. */
+    private static final Map<String, ReentrantLock> LOCKS = new ConcurrentHashMap<>();
+
+    private final Virsh virsh = Virsh.local();
+    private final String uuid;
+    private final ReentrantLock lock;
+
+    private Domain(String uuid) {
+        this.uuid = uuid;
+        lock = LOCKS.computeIfAbsent(uuid, _ -> new ReentrantLock(true));
+    }
+
+    public static Domain lock(String uuid) {
+        return tryLock(uuid, Duration.ofMinutes(1))
+                .orElseThrow(() ->
+                        new HypervisorException(
+                                "The VM is being adopted, tested or released on this server. Try again later.",
+                                true));
+    }
+
+    static Optional<Domain> tryLock(String uuid, Duration limit) {
+        var domain = new Domain(uuid);
+        try {
+            return domain.lock.tryLock(limit.toMillis(), TimeUnit.MILLISECONDS)
+                    ? Optional.of(domain)
+                    : Optional.empty();
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            return Optional.empty();
+        }
+    }
+
+    /**
+     * From here on, libvirt refuses to start the domain without a ticket.
+     *
+     * @param isAdopted whether the cluster already has the VM
+     */
+    public void claim(VmSpec spec, boolean isAdopted) throws IOException {
+        new Hook(virsh).install();
+        if (Claim.of(uuid).isEmpty()) {
+            new Claim(
+                            uuid,
+                            spec.name().value(),
+                            spec.adopted().orElseThrow().domain(),
+                            isAdopted ? "none" : "",
+                            "")
+                    .write();
+        }
+    }
+
+    /** Claims the domain, and defines it unless that is done. Somebody's later edit stays. */
+    public void define(VmSpec spec) throws IOException {
+        claim(spec, true);
+        var adopted = spec.adopted().orElseThrow();
+        var hash = Sha256.hex(adopted.definition());
+        var before = virsh.stored(adopted.domain());
+        if (before.isEmpty()
+                || Claim.of(uuid)
+                        .filter(claim ->
+                                claim.applied().equals(hash)
+                                        && claim.vm().equals(spec.name().value()))
+                        .isEmpty()) {
+            if (before.isEmpty()
+                    && Claim.of(uuid).filter(claim -> !claim.stored().isEmpty()).isPresent()) {
+                log.warn("{} was undefined in libvirt; defining it again", spec.name());
+            }
+            redefine(spec);
+        }
+    }
+
+    public void redefine(VmSpec spec) throws IOException {
+        var adopted = spec.adopted().orElseThrow();
+        save("replaced", virsh.stored(adopted.domain()));
+        virsh.define(adopted.definition());
+        new Claim(
+                        uuid,
+                        spec.name().value(),
+                        adopted.domain(),
+                        Sha256.hex(adopted.definition()),
+                        Sha256.hex(virsh.stored(adopted.domain())))
+                .write();
+    }
+
+    /**
+     * Starts the domain with its CPUs paused. No instance of the VM may be running on this server.
+     */
+    public void createPaused(VmSpec spec, StartDefinition definition, StartDirectory directory)
+            throws IOException {
+        // libvirt may not have noticed yet that the last instance was killed.
+        virsh.destroyOwn(spec.adopted().orElseThrow().domain(), uuid);
+        virsh.createPaused(definition.xml(), directory);
+    }
+
+    /** Keeps a definition where an administrator can find it, and returns that file. */
+    public Path save(String label, String xml) throws IOException {
+        var file = saved(label);
+        if (!xml.isEmpty()) {
+            DurableFile.writeSecret(file, xml.getBytes(StandardCharsets.UTF_8));
+        }
+        return file;
+    }
+
+    private Path saved(String label) {
+        return Claim.DIRECTORY.resolve(uuid + "." + label + ".xml");
+    }
+
+    /** Returns the domain to libvirt with this definition. */
+    public void handBack(String xml) throws IOException {
+        virsh.define(xml);
+        // Saved memory would corrupt disks that have changed since.
+        virsh.change("managedsave-remove", uuid);
+        Claim.of(uuid).orElseThrow().delete();
+        Files.deleteIfExists(saved("released"));
+        TrialStart.forget(uuid);
+    }
+
+    /**
+     * Drops the claim. After a complete adoption the definition goes too, because its disks are
+     * stale or in use elsewhere.
+     */
+    public void abandon() throws IOException {
+        var claim = Claim.of(uuid);
+        if (claim.isEmpty()) {
+            return;
+        }
+        var stored = virsh.stored(claim.get().domain());
+        boolean isReleasedByHand =
+                Files.exists(saved("released")) && !Sha256.hex(stored).equals(claim.get().stored());
+        if (claim.get().applied().isEmpty()) {
+            // The node may have exited during the trial start.
+            virsh.destroyOwn(claim.get().domain(), uuid);
+        } else if (stored.contains(uuid) && !isReleasedByHand) {
+            save("removed", stored);
+            virsh.change(
+                    ("undefine --managed-save "
+                                    + (virsh.driver() == Adopted.Driver.QEMU
+                                            ? "--keep-nvram --keep-tpm --snapshots-metadata "
+                                            : "")
+                                    + uuid)
+                            .split(" "));
+        }
+        claim.get().delete();
+        TrialStart.forget(uuid);
+    }
+
+    @Override
+    public void close() {
+        lock.unlock();
+    }
+}

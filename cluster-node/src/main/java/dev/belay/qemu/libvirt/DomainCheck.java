@@ -1,0 +1,83 @@
+package dev.belay.qemu.libvirt;
+
+import dev.belay.model.Adopted;
+import dev.belay.model.VmSpec;
+import dev.belay.qemu.host.XenHost;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Checks an adopted VM against this server's files, without calling libvirt or changing anything.
+ */
+public final class DomainCheck {
+    public static final String RUNS_OUTSIDE =
+            "The VM is running there outside Belay. Shut it down.";
+
+    private DomainCheck() {}
+
+    /** Returns why the VM, adopted or not, does not fit this server's hypervisor. */
+    public static List<String> problems(VmSpec spec) {
+        if (spec.runsOnXen() != XenHost.isDom0()) {
+            return List.of(
+                    spec.runsOnXen()
+                            ? "This server does not run Xen."
+                            : "A Xen server runs only adopted Xen guests.");
+        }
+        if (spec.adopted().isEmpty()) {
+            return List.of();
+        }
+        if (!Virsh.isInstalled()) {
+            return List.of("libvirt is not installed on this server.");
+        }
+        var adopted = spec.adopted().get();
+        var virsh = Virsh.local();
+        var problems = new ArrayList<String>();
+        var stored = virsh.stored(adopted.domain());
+        var status = virsh.status(adopted.domain());
+        if (!stored.isEmpty() && !stored.contains(adopted.uuid())) {
+            problems.add(
+                    "libvirt has another VM named '%s' on this server. Rename one with virsh domrename."
+                            .formatted(adopted.domain()));
+        } else if (!status.isEmpty() && !status.contains("<belay:start ")) {
+            problems.add(RUNS_OUTSIDE);
+        }
+        Definition.of(spec).requiredFiles().stream()
+                .filter(file -> !Files.exists(Path.of(file)))
+                .forEach(file ->
+                        problems.add(
+                                "This server lacks %s. Install or copy it, or eject it if it is an ISO."
+                                        .formatted(file)));
+        return problems;
+    }
+
+    /**
+     * Says whether devices were changed while the VM runs. They would bypass the mirror and the
+     * packet filter.
+     */
+    public static Optional<String> hotplug(Adopted adopted, String status) {
+        return Stream.of(status)
+                .filter(xml -> !xml.isEmpty())
+                .flatMap(xml -> Tag.parse(xml).all("domain").stream())
+                .filter(live -> !devices(live).equals(devices(Tag.parse(adopted.definition()))))
+                .findFirst()
+                .map(_ ->
+                        "a device or ISO was changed in libvirt while the VM is running, and is not protected. Undo that, or stop and start the VM");
+    }
+
+    private static List<String> devices(Tag domain) {
+        return Stream.of(
+                        Definition.media(domain),
+                        domain.all("devices/disk/target").stream().map(target -> target.get("dev")),
+                        domain.all("devices/interface/mac").stream().map(mac -> mac.get("address")),
+                        Stream.of("hostdev", "filesystem", "memory", "shmem")
+                                .flatMap(name -> domain.all("devices/" + name).stream())
+                                .map(Tag::name))
+                .flatMap(part -> part)
+                .sorted()
+                .toList();
+    }
+}

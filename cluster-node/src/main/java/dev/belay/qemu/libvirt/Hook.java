@@ -1,0 +1,74 @@
+package dev.belay.qemu.libvirt;
+
+import dev.belay.os.DurableFile;
+import dev.belay.os.Tool;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * Installs the libvirt hook that refuses starts without a ticket, and the AppArmor rule for Belay's
+ * sockets.
+ */
+public record Hook(Virsh virsh) {
+    static final String REFUSAL = "Belay protects this VM";
+    private static final String RULE = "/run/belay-libvirt/*/{qemu.qmp,tpm.sock,tpm.nbd} rw,\n";
+    private static final Path APPARMOR = Path.of("/etc/apparmor.d");
+
+    public Path file() {
+        return Path.of("/etc/libvirt/hooks", virsh.directory() + ".d", "belay");
+    }
+
+    public boolean isInstalled() {
+        return Files.isExecutable(file()) && Virsh.read(file()).equals(script());
+    }
+
+    void install() throws IOException {
+        allowSockets(APPARMOR);
+        if (!isInstalled()) {
+            DurableFile.write(
+                    file(),
+                    script().getBytes(StandardCharsets.UTF_8),
+                    PosixFilePermissions.asFileAttribute(
+                            PosixFilePermissions.fromString("rwxr-xr-x")));
+            reload();
+        }
+    }
+
+    static void allowSockets(Path apparmor) throws IOException {
+        var profile = Virsh.read(apparmor.resolve("abstractions/libvirt-qemu"));
+        var file =
+                apparmor.resolve(
+                        profile.contains("libvirt-qemu.d")
+                                ? "abstractions/libvirt-qemu.d/belay"
+                                : "local/abstractions/libvirt-qemu");
+        var rules = Virsh.read(file);
+        if (!profile.isEmpty() && !rules.contains(RULE)) {
+            DurableFile.write(file, rules + "\n# Sockets of VMs that Belay protects\n" + RULE);
+        }
+    }
+
+    /** libvirt looks for new hooks only when it starts or reloads. */
+    static void reload() {
+        for (var daemon : List.of("libvirtd", "virtqemud", "virtxend")) {
+            var pid = Virsh.read(Path.of("/run", daemon + ".pid")).strip();
+            if (pid.matches("\\d+")
+                    && Virsh.read(Path.of("/proc", pid, "comm")).strip().equals(daemon)) {
+                Tool.run(Duration.ofSeconds(10), List.of("sh", "-c", "kill -HUP " + pid));
+            }
+        }
+    }
+
+    private static String script() {
+        try (var in = Hook.class.getResourceAsStream("hook.sh")) {
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}

@@ -1,0 +1,82 @@
+package dev.belay.qemu.libvirt;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/**
+ * The files of one start: a directory that libvirt's QEMU can reach, and a ticket that the hook
+ * accepts once. The name is random, because one AppArmor rule covers the directories of all VMs.
+ */
+public record StartDirectory(String ticket) {
+    private static final Path ROOT = Path.of("/run/belay-libvirt");
+    private static final int SECTOR = 512;
+
+    public static StartDirectory next() {
+        return new StartDirectory(UUID.randomUUID().toString());
+    }
+
+    /** Returns the directory that a symbolic link points to. */
+    public static Optional<StartDirectory> linkedBy(Path link) {
+        try {
+            return Optional.of(
+                    new StartDirectory(String.valueOf(Files.readSymbolicLink(link).getFileName())));
+        } catch (IOException _) {
+            return Optional.empty();
+        }
+    }
+
+    public Path path() {
+        return ROOT.resolve(ticket);
+    }
+
+    /** The placeholder for a disk of QEMU, or the mount point for a disk of Xen. */
+    public Path disk(int k) {
+        return path().resolve("disk" + k);
+    }
+
+    Path ticketFile() {
+        return ROOT.resolve(ticket + ".ticket");
+    }
+
+    public void create(int disks) throws IOException {
+        Files.setPosixFilePermissions(
+                Files.createDirectories(ROOT), PosixFilePermissions.fromString("rwx--x--x"));
+        Files.createDirectory(
+                path(),
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        for (int k = 0; k < disks; k++) {
+            Files.write(disk(k), new byte[SECTOR]);
+        }
+        Files.createFile(ticketFile());
+    }
+
+    /** Changes the directory's owner last, so that the user cannot swap a file first. */
+    void handTo(int user) throws IOException {
+        try (var files = Files.list(path())) {
+            for (var file : Stream.concat(files, Stream.of(path())).toList()) {
+                Files.setAttribute(file, "unix:uid", user, LinkOption.NOFOLLOW_LINKS);
+            }
+        }
+    }
+
+    /** After this, libvirt cannot complete the start. May be repeated. */
+    public void remove() throws IOException {
+        Files.deleteIfExists(ticketFile());
+        if (Files.exists(path())) {
+            Files.setAttribute(path(), "unix:uid", 0);
+            // Not recursive: QEMU could swap a subdirectory for a link meanwhile.
+            try (var files = Files.list(path())) {
+                for (var file : files.toList()) {
+                    file.toFile().delete();
+                }
+            }
+            path().toFile().delete();
+        }
+    }
+}

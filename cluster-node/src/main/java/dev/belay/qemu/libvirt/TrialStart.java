@@ -1,0 +1,127 @@
+package dev.belay.qemu.libvirt;
+
+import dev.belay.model.Adopted;
+import dev.belay.model.VmSpec;
+import dev.belay.os.DurableFile;
+import dev.belay.os.Sha256;
+import dev.belay.qemu.network.Taps;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * Proves that libvirt can start a VM on this server, and that it asks the hook first. The trial has
+ * no real disk or network, and its CPUs never run. The result lasts until the server reboots.
+ * Blocks.
+ */
+public final class TrialStart {
+    private static final Path RESULTS = Path.of("/run/belay-libvirt");
+    private static final Duration RELOAD_LIMIT = Duration.ofSeconds(5);
+
+    private TrialStart() {}
+
+    /**
+     * Returns the last result for this definition: an empty text if it passed, or else the problem.
+     */
+    public static Optional<String> result(Adopted adopted) {
+        var hash = Sha256.hex(adopted.definition());
+        return Optional.of(Virsh.read(file(adopted.uuid())))
+                .filter(text -> text.startsWith(hash))
+                .map(text -> text.substring(hash.length()));
+    }
+
+    /** Returns why the last trial failed, whatever its definition was. */
+    public static Optional<String> problem(String uuid) {
+        return Optional.of(Virsh.read(file(uuid)).replaceFirst("^[0-9a-f]{64}", ""))
+                .filter(text -> !text.isEmpty());
+    }
+
+    static void record(Adopted adopted, String problem) throws IOException {
+        DurableFile.write(file(adopted.uuid()), Sha256.hex(adopted.definition()) + problem);
+    }
+
+    static void forget(String uuid) throws IOException {
+        Files.deleteIfExists(file(uuid));
+    }
+
+    private static Path file(String uuid) {
+        return RESULTS.resolve(uuid + ".trial");
+    }
+
+    /**
+     * Fails with the problem. The domain must be claimed and defined, and no instance may be
+     * running here.
+     */
+    public static void run(Domain domain, VmSpec spec) throws IOException {
+        if (attempt(domain, spec)) {
+            return;
+        }
+        Hook.reload();
+        for (long begun = System.nanoTime(); !attempt(domain, spec); ) {
+            if (System.nanoTime() - begun > RELOAD_LIMIT.toNanos()) {
+                throw new HypervisorException(
+                        "libvirt does not run Belay's hook. Restart it: systemctl restart libvirtd (or virtqemud).",
+                        true);
+            }
+        }
+    }
+
+    /** Returns whether the hook ran. */
+    private static boolean attempt(Domain domain, VmSpec spec) throws IOException {
+        var adopted = spec.adopted().orElseThrow();
+        var directory = StartDirectory.next();
+        var definition = new StartDefinition(spec, directory);
+        var taps =
+                IntStream.range(0, spec.nics().size())
+                        .mapToObj(k -> "blytry" + adopted.uuid().substring(0, 8) + k)
+                        .toList();
+        try {
+            if (spec.runsOnXen()) {
+                // Xen would allocate all memory, and read the kernel from the disk. So this start
+                // has no ticket.
+                domain.createPaused(spec, definition.without("devices"), directory);
+                return false;
+            }
+            directory.create(spec.disks().size());
+            Taps.create(taps);
+            var disks =
+                    IntStream.range(0, spec.disks().size())
+                            .boxed()
+                            .flatMap(k ->
+                                    Stream.of(
+                                            "-blockdev", "null-co,read-zeroes=on,node-name=vd" + k))
+                            .toList();
+            domain.createPaused(
+                    spec,
+                    definition.without("devices/tpm", "memoryBacking").onQemu(taps, disks),
+                    directory);
+            return Files.notExists(directory.ticketFile());
+        } catch (HypervisorException e) {
+            var why = String.valueOf(e.getMessage());
+            if (spec.runsOnXen() && why.contains(Hook.REFUSAL)) {
+                return true;
+            }
+            throw new HypervisorException(
+                    "The trial start failed. "
+                            + why
+                            + (why.contains("Permission denied")
+                                    ? " Check the kernel log for AppArmor or SELinux denials."
+                                    : ""),
+                    true);
+        } finally {
+            // A canceled adoption must not leave the trial running.
+            boolean interrupted = Thread.interrupted();
+            directory.remove();
+            Taps.delete(taps);
+            Virsh.local().destroyOwn(adopted.domain(), adopted.uuid());
+            if (interrupted) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+}

@@ -1,0 +1,195 @@
+package dev.belay.qemu.libvirt;
+
+import dev.belay.model.Adopted;
+import dev.belay.os.Tool;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.XenHost;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** This server's libvirt, for one driver. Blocks, but never without a limit. */
+public record Virsh(Adopted.Driver driver) {
+    private static final int MIN_VERSION = 9;
+
+    /** Older ones cannot migrate while the TPM's disk is exported. */
+    private static final int MIN_QEMU_FOR_TPM = 10;
+
+    private static final Duration QUERY_LIMIT = Duration.ofSeconds(30);
+    private static final Duration CHANGE_LIMIT = Duration.ofMinutes(3);
+    private static final Pattern DAEMON = Pattern.compile("daemon: (\\d{1,4})\\.\\S+");
+    private static final Pattern HYPERVISOR = Pattern.compile("hypervisor: \\w+ (\\d{1,4})\\.\\S+");
+
+    public static Virsh local() {
+        return new Virsh(XenHost.isDom0() ? Adopted.Driver.XEN : Adopted.Driver.QEMU);
+    }
+
+    public static boolean isInstalled() {
+        return Files.isExecutable(QemuSettings.program("", "virsh"));
+    }
+
+    /** The driver's name in libvirt's paths. */
+    String directory() {
+        return driver == Adopted.Driver.XEN ? "libxl" : "qemu";
+    }
+
+    /** Returns libvirt's version, and fails if it is unusable. */
+    public String version(boolean needsTpm) {
+        return version(query("version", "--daemon"), needsTpm);
+    }
+
+    static String version(String output, boolean needsTpm) {
+        var daemon = DAEMON.matcher(output);
+        if (!daemon.find() || Integer.parseInt(daemon.group(1)) < MIN_VERSION) {
+            throw new HypervisorException(
+                    "libvirt is too old. Upgrade it to %d.0 or later, or use belay vm import."
+                            .formatted(MIN_VERSION),
+                    true);
+        }
+        var qemu = HYPERVISOR.matcher(output);
+        if (needsTpm && (!qemu.find() || Integer.parseInt(qemu.group(1)) < MIN_QEMU_FOR_TPM)) {
+            throw new HypervisorException(
+                    "Replicating a TPM requires QEMU %d.0 or later in libvirt. Upgrade QEMU, or suspend BitLocker or similar and remove the TPM."
+                            .formatted(MIN_QEMU_FOR_TPM),
+                    true);
+        }
+        return daemon.group().substring("daemon: ".length());
+    }
+
+    public Definition definition(String domain) {
+        return new Definition(
+                query("dumpxml", "--inactive", "--security-info", "--domain=" + domain));
+    }
+
+    public String network(String name) {
+        return query("net-dumpxml", "--network=" + name);
+    }
+
+    /** Returns the names of the domains that have a state such as {@code --with-snapshot}. */
+    public List<String> domains(String... filter) {
+        return query(
+                        Stream.concat(Stream.of("list", "--all", "--name"), Stream.of(filter))
+                                .toArray(String[]::new))
+                .lines()
+                .toList();
+    }
+
+    void define(String xml) {
+        run(CHANGE_LIMIT, xml, "define", "/dev/stdin");
+    }
+
+    void createPaused(String xml, StartDirectory directory) throws IOException {
+        if (driver == Adopted.Driver.QEMU) {
+            directory.handTo(qemuUser());
+        }
+        run(CHANGE_LIMIT, xml, "create", "--paused", "/dev/stdin");
+    }
+
+    private int qemuUser() {
+        return Tag.parse(query("capabilities")).all("host/secmodel").stream()
+                .filter(model -> model.text("model").equals("dac"))
+                .mapToInt(model -> Integer.parseInt(model.text("baselabel").split(":", -1)[0]))
+                .findFirst()
+                .orElse(0);
+    }
+
+    /** Ends the domain if Belay started it. */
+    public void destroyOwn(String domain, String uuid) {
+        try {
+            if (isStartedByBelay(domain)) {
+                change("destroy", uuid);
+            }
+        } catch (HypervisorException e) {
+            // It may have ended by itself meanwhile.
+            if (isStartedByBelay(domain)) {
+                throw e;
+            }
+        }
+    }
+
+    boolean isStartedByBelay(String domain) {
+        return status(domain).contains("<belay:start ");
+    }
+
+    /**
+     * Reads libvirt's record of a running domain, which works while libvirt hangs. Empty if it is
+     * shut off.
+     */
+    public String status(String domain) {
+        return read(Path.of("/run/libvirt", directory(), domain + ".xml"));
+    }
+
+    /**
+     * Reads the stored definition, which unlike {@code dumpxml} stays the same when libvirt is
+     * upgraded.
+     */
+    String stored(String domain) {
+        return read(Path.of("/etc/libvirt", directory(), domain + ".xml"));
+    }
+
+    /** Returns an empty text if the file is missing. */
+    static String read(Path file) {
+        try {
+            return Files.readString(file);
+        } catch (NoSuchFileException _) {
+            return "";
+        } catch (IOException e) {
+            throw new HypervisorException("Cannot read " + file + ": " + e, true);
+        }
+    }
+
+    public String query(String... words) {
+        return run(QUERY_LIMIT, "", words);
+    }
+
+    public void change(String... words) {
+        run(CHANGE_LIMIT, "", words);
+    }
+
+    private String run(Duration limit, String input, String... words) {
+        if (!isInstalled()) {
+            throw new HypervisorException(
+                    "libvirt is not installed on this server. Install libvirt-daemon-system and libvirt-clients.",
+                    true);
+        }
+        var command =
+                new ArrayList<>(
+                        List.of(
+                                "env",
+                                "-u",
+                                "LANGUAGE",
+                                "LC_ALL=C.UTF-8",
+                                "virsh",
+                                "-q",
+                                "-c",
+                                driver == Adopted.Driver.XEN ? "xen:///system" : "qemu:///system"));
+        command.addAll(List.of(words));
+        var result = Tool.run(limit, input, command);
+        if (result.status() < 0
+                || (!result.ok()
+                        && result.output().contains("failed to connect to the hypervisor"))) {
+            throw new HypervisorException(
+                    "libvirt is not responding. Restart it: systemctl restart libvirtd (or virtqemud).",
+                    true);
+        }
+        if (!result.ok()) {
+            throw new HypervisorException(
+                    "virsh %s failed: %s."
+                            .formatted(
+                                    words[0],
+                                    result.complaint()
+                                            .replace("error: ", "")
+                                            .replaceFirst(
+                                                    "Failed to \\w+ domain from /dev/stdin; ", "")),
+                    true);
+        }
+        return result.output().strip();
+    }
+}

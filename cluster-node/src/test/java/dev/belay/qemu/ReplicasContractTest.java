@@ -1,0 +1,69 @@
+package dev.belay.qemu;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs {@link ReplicasContract} on each hypervisor. */
+@Timeout(value = 35, unit = TimeUnit.MINUTES)
+class ReplicasContractTest {
+    @TempDir private Path dir;
+
+    @Test
+    @Tag("libvirt")
+    void holdsOnBelaysQemu() throws IOException {
+        run("own");
+    }
+
+    @Test
+    @Tag("libvirt")
+    void holdsOnLibvirt() throws IOException {
+        // The shell stays as PID 1, to collect the daemons that exit.
+        run(
+                "qemu",
+                "unshare",
+                "--pid",
+                "--fork",
+                "--kill-child",
+                "--mount-proc",
+                "sh",
+                "-c",
+                "\"$@\"; exit",
+                "sh",
+                "../src/test/resources/libvirt-host.sh",
+                dir + "/host");
+    }
+
+    @Test
+    @Tag("xen")
+    void holdsOnXen() throws IOException {
+        run("xen", "../src/test/resources/xen-host.sh", dir.toString());
+    }
+
+    private static void run(String kind, String... host) throws IOException {
+        var builder = new ProcessBuilder(host).redirectErrorStream(true);
+        builder.command()
+                .addAll(
+                        List.of(
+                                System.getProperty("java.home") + "/bin/java",
+                                "-XX:+UseSerialGC",
+                                "-XX:TieredStopAtLevel=1",
+                                "--enable-native-access=ALL-UNNAMED",
+                                ReplicasContract.class.getName(),
+                                kind));
+        builder.environment().put("CLASSPATH", System.getProperty("java.class.path"));
+        var process = builder.start();
+        // A timeout cannot interrupt a read from a pipe.
+        CompletableFuture.delayedExecutor(30, TimeUnit.MINUTES).execute(process::destroyForcibly);
+        assertThat(process.inputReader().lines().peek(System.out::println).toList())
+                .contains(ReplicasContract.PASSED);
+    }
+}

@@ -1,0 +1,108 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.lab.PartFault;
+import dev.belay.programs.LibvirtServer;
+
+/** A VM from {@code virt-install} on alpha, and what its administrator does with it. */
+record AdoptedVm(Cluster cluster, String name, Guest guest) {
+    static AdoptedVm install(Cluster cluster, String name, Object directory, String options) {
+        return new AdoptedVm(
+                cluster,
+                name,
+                new Guest(
+                        new LibvirtServer(cluster.lab(), "alpha")
+                                .install(name, directory + "/" + name + ".qcow2", options)));
+    }
+
+    LibvirtServer on(String server) {
+        return new LibvirtServer(cluster.lab(), server);
+    }
+
+    String virsh(String server, String command) {
+        return on(server).run("virsh -q " + command + " " + name);
+    }
+
+    String belay(String server, String command) {
+        return on(server).run(on(server).belay("vm " + command + " " + name));
+    }
+
+    String refusal(String server, String command) {
+        var result = on(server).attempt(on(server).belay("vm " + command + " " + name));
+        assertThat(result.ok()).as(result.output()).isFalse();
+        return result.output();
+    }
+
+    CopiedVm client() {
+        return new CopiedVm(cluster, name, guest);
+    }
+
+    void bootInLibvirt(String server) {
+        virsh(server, "start");
+        cluster.awaitAnswer(guest);
+    }
+
+    void shutDownInLibvirt(String server) {
+        virsh(server, "shutdown");
+        await().atMost(Cluster.PATIENCE).until(() -> virsh(server, "domstate").equals("shut off"));
+    }
+
+    void start() {
+        belay("alpha", "start");
+        awaitProtected();
+    }
+
+    void awaitProtected() {
+        awaitShown("\"protection\":\"PROTECTED\"");
+        cluster.awaitAnswer(guest);
+    }
+
+    void awaitShown(String text) {
+        await().atMost(Cluster.PATIENCE)
+                .untilAsserted(() -> assertThat(cluster.vm(name).toString()).contains(text));
+    }
+
+    void migrate() {
+        var to = cluster.other(cluster.server(name));
+        client().goesOn(() -> {
+            client().call("/move?to=" + to);
+            awaitShown("\"primary\":\"" + to);
+        });
+        awaitProtected();
+        assertThat(virsh(to, "domstate")).isEqualTo("running");
+    }
+
+    void cutPower() {
+        var server = cluster.server(name);
+        long epoch = cluster.epoch(name);
+        client().keepsLines(() -> {
+            cluster.lab().kill(server);
+            cluster.awaitNewer(name, epoch, guest);
+        });
+        cluster.lab().start(server);
+        awaitProtected();
+    }
+
+    void failDisk() {
+        var server = cluster.server(name);
+        client().goesOn(() -> {
+            cluster.lab().fail(server, PartFault.DISK_ERROR);
+            awaitShown("\"primary\":\"" + cluster.other(server));
+        });
+        cluster.repair(server);
+        awaitProtected();
+    }
+
+    /** Releases it on the server that never had its original files, and boots it there. */
+    void releaseAndBoot() {
+        var content = guest.ask(8, "?");
+        belay("alpha", "stop --wait");
+        belay("bravo", "release");
+        bootInLibvirt("bravo");
+        assertThat(guest.ask(8, "?")).isPresent().isEqualTo(content);
+        await().atMost(Cluster.PATIENCE)
+                .until(() -> !on("alpha").attempt("virsh domstate " + name).ok());
+    }
+}

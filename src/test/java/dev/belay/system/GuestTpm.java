@@ -1,0 +1,66 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.UUID;
+
+/** Secrets that the test guest seals in its TPM. */
+record GuestTpm(Guest guest, List<String> secrets) {
+    private static final HexFormat HEX = HexFormat.of();
+    private static final String OWNER = "40000001";
+    private static final String NO_PASSWORD = "00000009" + "40000009" + "0000" + "00" + "0000";
+
+    /**
+     * Seals a new secret with TPM2_CreatePrimary, and makes it persistent with TPM2_EvictControl.
+     */
+    void seal() throws IOException {
+        var secret = UUID.randomUUID().toString();
+        var sensitive =
+                sized("0000" + sized(HEX.formatHex(secret.getBytes(StandardCharsets.US_ASCII))));
+        // A keyed hash with SHA-256, fixedTPM, fixedParent, userWithAuth and noDA.
+        var template = sized("0008" + "000b" + "00000452" + "0000" + "0010" + "0000");
+        var object =
+                tpm("00000131" + OWNER + NO_PASSWORD + sensitive + template + "0000" + "00000000")
+                        .substring(0, 8);
+        tpm("00000120" + OWNER + object + NO_PASSWORD + handle(secrets.size()));
+        secrets.add(secret);
+        send("8001", "00000165" + object);
+    }
+
+    void assertUnsealed() throws IOException {
+        for (int k = 0; k < secrets.size(); k++) {
+            assertThat(
+                            new String(
+                                    HEX.parseHex(tpm("0000015e" + handle(k) + NO_PASSWORD)),
+                                    StandardCharsets.ISO_8859_1))
+                    .contains(secrets.get(k));
+        }
+    }
+
+    private static String handle(int number) {
+        return "810000%02x".formatted(number);
+    }
+
+    private static String sized(String hex) {
+        return "%04x%s".formatted(hex.length() / 2, hex);
+    }
+
+    private String tpm(String command) throws IOException {
+        return send("8002", command);
+    }
+
+    /** Returns the response without its header. */
+    private String send(String tag, String command) throws IOException {
+        var response =
+                guest.shell(
+                                "echo %s%08x%s | xxd -r -p >/tmp/command; exec 3<>/dev/tpm0; dd if=/tmp/command bs=4k >&3; dd bs=4k count=1 <&3 | xxd -p"
+                                        .formatted(tag, 6 + command.length() / 2, command))
+                        .replace(" ", "");
+        assertThat(response).as("the TPM's response").matches("800[12].{8}0{8}.*");
+        return response.substring(20);
+    }
+}

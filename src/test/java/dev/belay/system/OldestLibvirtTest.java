@@ -1,0 +1,39 @@
+package dev.belay.system;
+
+import dev.belay.programs.LibvirtServer;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** Belay's block graph on libvirt 9.0 and QEMU 7.2. */
+@Tag("libvirt")
+class OldestLibvirtTest {
+    @RegisterExtension
+    static final LabExtension LAB =
+            new LabExtension(
+                    "oldlibvirt",
+                    options ->
+                            LibvirtServer.in(options)
+                                    .withSettings("belay.calm.cool-down = 1s")
+                                    .withEnvironment(
+                                            Map.of(
+                                                    "BELAY_LIBVIRT",
+                                                    System.getenv("BELAY_LIBVIRT_OLDEST"))));
+
+    @Test
+    void aMirroredVmSurvivesEachFailure() {
+        var vm =
+                AdoptedVm.install(
+                        new Cluster(LAB.lab()),
+                        "web",
+                        LibvirtTest.IMAGES,
+                        "--disk path=/var/lib/libvirt/images/scsi.raw,size=0.01,format=raw,bus=scsi --controller scsi,model=virtio-scsi --disk path=/var/lib/libvirt/images/sata.qcow2,size=0.01,bus=sata --disk device=cdrom");
+        vm.belay("alpha", "adopt --mirror");
+        vm.start();
+        vm.migrate();
+        vm.failDisk();
+        vm.cutPower();
+        vm.releaseAndBoot();
+    }
+}

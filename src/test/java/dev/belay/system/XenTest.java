@@ -1,0 +1,206 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.lab.LabOptions;
+import dev.belay.os.Tool;
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * A cluster of two emulated Xen hosts and a witness. Their storage has no locks, so only fencing
+ * protects the disk.
+ */
+@Tag("xen")
+@Timeout(value = 60, unit = TimeUnit.MINUTES)
+class XenTest {
+    private static final Duration PATIENCE = Duration.ofMinutes(10);
+    private static final List<String> NODES = List.of("witness", "alpha", "bravo");
+    private static final List<String> SERVERS = NODES.subList(1, 3);
+
+    /**
+     * A JVM is about fifty times slower in an emulated dom0, so it does not vote and gets long
+     * timeouts.
+     */
+    private static final String CONFIG =
+            """
+            belay {
+              node { name = %1$s, data-dir = "%2$s/data", run-dir = "%2$s/run" }
+              cluster.nodes = [
+                { name = witness, address = "10.97.0.1", role = witness, voter = true }
+                { name = alpha, address = "10.97.0.2", role = server, voter = false }
+                { name = bravo, address = "10.97.0.3", role = server, voter = false }
+              ]
+              http { address = "10.97.0.%3$d", token-file = "" }
+              lease { duration = 40s, renew-interval = 3s, kill-budget = 1s }
+              membership { confirm-silent = 5s, absent = 2m }
+              qemu { accel = tcg, confine = false }
+              lockstep.preflight = trust
+            }
+            pekko.scheduler.tick-duration = 100ms
+            pekko.actor.creation-timeout = 2m
+            pekko.logger-startup-timeout = 2m
+            pekko.cluster {
+              failure-detector { heartbeat-interval = 2s, acceptable-heartbeat-pause = 20s }
+              split-brain-resolver.stable-after = 10m
+              gossip-interval = 2s
+              leader-actions-interval = 2s
+              unreachable-nodes-reaper-interval = 2s
+              seed-node-timeout = 5s
+              retry-unsuccessful-join-after = 20s
+            }
+            """;
+
+    private static final String DOMAIN =
+            """
+            <domain type='xen'><name>web</name><memory unit='MiB'>200</memory>
+              <os><type>linux</type><kernel>%1$s/vmlinux</kernel><initrd>%1$s/guest.initrd</initrd>
+                <cmdline>quiet mitigations=off cryptomgr.notests belay.disk=/dev/xvda belay.ip=10.97.1.7/24</cmdline></os>
+              <devices>
+                <disk type='file'><driver name='phy' type='raw'/><source file='%2$s/web.raw'/><target dev='xvda'/></disk>
+                <interface type='bridge'><source bridge='br0'/></interface>
+              </devices>
+            </domain>
+            """;
+
+    private final Map<String, Process> nodes = new HashMap<>();
+    private final Guest guest = new Guest("10.97.1.7");
+
+    @TempDir private Path shared;
+
+    @AfterEach
+    void powerOff() {
+        nodes.values().forEach(node -> node.destroyForcibly().onExit().join());
+        Tool.run(
+                PATIENCE,
+                List.of(
+                        "bash",
+                        "-c",
+                        "for link in xen{,alpha,bravo}{0,1}; do ip link delete $link; done"));
+    }
+
+    @Test
+    void anAdoptedGuestRestartsElsewhereAndNeverRunsTwice() throws IOException {
+        powerOff();
+        powerOn();
+        await().atMost(PATIENCE)
+                .pollInterval(Duration.ofSeconds(2))
+                .ignoreExceptions()
+                .until(() ->
+                        SERVERS.stream()
+                                .allMatch(server ->
+                                        get("servers/" + server)
+                                                .path("state")
+                                                .asText()
+                                                .equals("up")));
+        Script.run("../../belay", "vm", "adopt", "web", "--api", "http://10.97.0.2:7350");
+        Script.run("../../belay", "vm", "start", "web", "--api", "http://10.97.0.1:7350");
+        awaitVm("protection", "PROTECTED");
+        var first = get("vms/web").path("primary").asText();
+        var second = SERVERS.get(1 - SERVERS.indexOf(first));
+        var boot = awaitBoot();
+        assertThat(guest.append("first")).contains(1L);
+
+        // Clients and storage still reach the isolated host.
+        Script.run("ip", "link", "set", "xen" + first + "0", "nomaster");
+        assertThat(guest.append("while isolated")).contains(2L);
+        awaitVm("primary", second);
+        assertThat(awaitBoot()).as("the first answer once the VM is reassigned").isNotEqualTo(boot);
+        assertThat(guest.append("second")).contains(3L);
+
+        Script.run("ip", "link", "set", "xen" + first + "0", "master", "xen0");
+        awaitVm("protection", "PROTECTED");
+        Objects.requireNonNull(nodes.get(second)).destroyForcibly();
+        awaitVm("primary", first);
+        awaitBoot();
+        assertThat(guest.append("third")).contains(4L);
+    }
+
+    private String awaitBoot() {
+        return await().atMost(PATIENCE)
+                .until(guest.impatient()::bootId, Optional::isPresent)
+                .orElseThrow();
+    }
+
+    private static void awaitVm(String field, String value) {
+        await().atMost(PATIENCE)
+                .pollInterval(Duration.ofMillis(500))
+                .ignoreExceptions()
+                .untilAsserted(() -> {
+                    var vm = get("vms/web");
+                    assertThat(vm.path(field).asText()).as("%s", vm).isEqualTo(value);
+                });
+    }
+
+    private static JsonNode get(String path) {
+        return Api.call(URI.create("http://10.97.0.1:7350"), "GET", "/api/v1/" + path, "").body();
+    }
+
+    private void powerOn() throws IOException {
+        Files.write(shared.resolve("web.raw"), new byte[16 << 20]);
+        Files.writeString(
+                shared.resolve("web.xml"), DOMAIN.formatted(System.getenv("BELAY_XEN"), shared));
+        Script.run(
+                "sh",
+                "-ec",
+                """
+                for n in 0 1; do
+                  ip link add xen$n address 02:00:00:97:00:0$n up type bridge
+                  ip address add 10.97.$n.1/24 dev xen$n
+                  for host in alpha bravo; do ip tuntap add xen$host$n mode tap; ip link set xen$host$n up master xen$n; done
+                done
+                """);
+        for (var node : NODES) {
+            nodes.put(node, start(node, NODES.indexOf(node) + 1));
+        }
+    }
+
+    private Process start(String node, int number) throws IOException {
+        boolean isServer = SERVERS.contains(node);
+        var config =
+                Files.writeString(
+                        shared.resolve(node + ".conf"),
+                        CONFIG.formatted(node, isServer ? "/var/lib/belay" : shared, number));
+        var program =
+                LabOptions.realNode().stream()
+                        .map(Tool::word)
+                        .collect(Collectors.joining(" ", "", " " + config));
+        var dom0 =
+                """
+                ip address add 10.97.0.%d/24 dev eth0; ip link set eth0 up
+                ip link add br0 up type bridge; ip link set eth1 up master br0
+                [ %s != alpha ] || virsh -c xen:///system define %s/web.xml
+                # Cached machine code would be for this machine's CPU.
+                export JAVA_TOOL_OPTIONS='-XX:+UnlockDiagnosticVMOptions -XX:-AOTAdapterCaching'
+                while :; do %s; done
+                """
+                        .formatted(number, node, shared, program);
+        var builder =
+                isServer
+                        ? new ProcessBuilder(
+                                "resources/xen-host.sh", shared.toString(), "sh", "-c", dom0)
+                        : new ProcessBuilder("sh", "-c", "exec " + program);
+        builder.environment()
+                .putAll(Map.of("TAPS", "xen%1$s0 xen%1$s1".formatted(node), "CLASSPATH", ""));
+        return builder.redirectErrorStream(true)
+                .redirectOutput(shared.resolve(node + ".log").toFile())
+                .start();
+    }
+}

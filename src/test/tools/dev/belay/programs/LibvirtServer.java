@@ -1,0 +1,89 @@
+package dev.belay.programs;
+
+import dev.belay.lab.Lab;
+import dev.belay.lab.LabException;
+import dev.belay.lab.LabOptions;
+import dev.belay.lab.TestVm;
+import dev.belay.os.Tool;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** A lab server that has its own Debian system with libvirt, as its administrator uses it. */
+public record LibvirtServer(Lab lab, String name) {
+    private static final Duration LIMIT = Duration.ofMinutes(4);
+    private static final String SCRIPT =
+            Path.of(System.getProperty("belay.root", "../.."), "src/test/resources/libvirt-host.sh")
+                    .toAbsolutePath()
+                    .normalize()
+                    .toString();
+
+    public static LabOptions in(LabOptions options) {
+        return options.withProgram(
+                Stream.concat(
+                                Stream.of(
+                                        "bash",
+                                        "-c",
+                                        "config=${*: -1}; [[ $config == */witness/* ]] || set -- \"$0\" \"${config%/*}\" \"$@\"; exec \"$@\"",
+                                        SCRIPT),
+                                LabOptions.realNode().stream())
+                        .toList());
+    }
+
+    public Tool.Result attempt(String script) {
+        var directory = lab.folder().resolve(name).toString();
+        return Tool.run(
+                LIMIT,
+                List.of(
+                        "sh",
+                        "-c",
+                        "exec nsenter -m -n -t \"$(cat \"$0/supervisor.pid\")\" chroot \"$0/root\" bash -ec \"$1\"",
+                        directory,
+                        script));
+    }
+
+    public String run(String script) {
+        var result = attempt(script);
+        if (!result.ok()) {
+            throw new LabException(script + " failed on " + name + ": " + result.output());
+        }
+        return result.output().strip();
+    }
+
+    /** Returns the shell command for {@code belay} on this server. */
+    public String belay(String words) {
+        var node = lab.program();
+        return node.subList(node.indexOf(SCRIPT) + 1, node.indexOf("node")).stream()
+                .map(Tool::word)
+                .collect(Collectors.joining(" ", "BELAY_API=" + lab.api(name) + " ", " " + words));
+    }
+
+    /**
+     * Defines the test guest with {@code virt-install}, and returns its address.
+     *
+     * @param disk a new qcow2 file
+     */
+    public String install(String vm, String disk, String options) {
+        var address = lab.reserveAddress(vm);
+        run(
+                """
+                mkdir -p %1$s
+                for file in "$BELAY_GUEST_KERNEL" "$BELAY_GUEST_INITRD"; do [ -e %1$s/${file##*/} ] || cp "$file" %1$s; done
+                qemu-img create -q -f qcow2 %3$s 64M
+                virt-install --name %2$s --memory 256 --virt-type qemu --machine q35 --osinfo detect=off,require=off \\
+                  --import --noautoconsole --noreboot --graphics vnc --video vga --network bridge=br0,model=virtio \\
+                  --disk source.file=%3$s,bus=virtio,format=qcow2 %4$s \\
+                  --boot 'kernel=%1$s/vmlinuz,initrd=%1$s/initrd,kernel_args="%5$s belay.shell=10 belay.name=%2$s belay.ip=%6$s/24"'
+                """
+                        .formatted(
+                                lab.sharedFolder(),
+                                vm,
+                                disk,
+                                options,
+                                TestVm.KERNEL_OPTIONS,
+                                address));
+        return address;
+    }
+}
