@@ -26,7 +26,7 @@ make_host() {
   gzip -dc "$root/boot/xen-4.17-amd64.gz" >"$out/xen"
   # Under emulation, unpacking the kernel at each start takes longer than booting it.
   kernel=$(echo "$root"/boot/vmlinuz-*)
-  offset=$(LC_ALL=C grep -abo $'\xfd7zXZ' "$kernel" | sed -n '1s/:.*//p')
+  offset=$(LC_ALL=C grep -abo $'\xfd7zXZ' "$kernel" | LC_ALL=C sed -n '1s/:.*//p')
   chroot "$root" xz -dc --single-stream < <(tail -c +$((offset + 1)) "$kernel") >"$out/vmlinux"
   mke2fs -q -t ext4 -O ^has_journal -d "$root" "$out/disk" 3G
 

@@ -50,7 +50,7 @@ record AdoptedVm(Cluster cluster, String name, Guest guest) {
     }
 
     void start() {
-        belay("alpha", "start");
+        belay("alpha", "start --wait");
         awaitProtected();
     }
 

@@ -312,7 +312,7 @@ final class Wiring implements VmSurroundings, ServerSurroundings {
         if (candidates.changes() != now) {
             candidates =
                     new KnownCandidates(
-                            now, FailoverCandidates.of(self(), model.active().values()));
+                            now, FailoverCandidates.of(self(), model.vms().values()));
         }
         return candidates.all();
     }

@@ -94,7 +94,8 @@ final class DiskCopies {
     void begin(PairAddress at, RaiseProgress told, Runnable checkAborted) {
         Reach.check(at);
         // Copying parts of a disk rests on blocks that are kept meanwhile.
-        boolean mayCopyParts = KeptBlocks.canTell(qmp);
+        // Before 10.1, a failure to keep one fails the guest's write.
+boolean mayCopyParts = qmp.isAtLeast(10, 1) &&  KeptBlocks.canTell(qmp);
         var files =
                 ReplicaFiles.of(settings.runDir(), manifest.right().vm(), manifest.right().epoch());
         noted =

@@ -64,11 +64,13 @@ public record XenGuest(Replica replica) {
         VIRSH.change("resume", uuid());
     }
 
-    /** Asks the guest to shut down. */
+    /** Asks the guest to shut down. {@code virsh shutdown} can block libvirt while it waits for an answer. */
     void shutDown() {
         try {
-            VIRSH.query("shutdown", uuid());
-        } catch (HypervisorException e) {
+            var key = "/local/domain/" + Files.readString(idFile()) + "/control/shutdown";
+var result = Tool.run(LIMIT, List.of("xenstore-write", key, "poweroff"));
+if (!result.ok()) { throw new IOException(result.complaint()); }
+} catch (IOException e) {
             log.warn(
                     "{}: could not send the shutdown request: {}", replica.right(), e.getMessage());
         }
