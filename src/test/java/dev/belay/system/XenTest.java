@@ -57,8 +57,20 @@ class XenTest {
             pekko.scheduler.tick-duration = 100ms
             pekko.actor.creation-timeout = 2m
             pekko.logger-startup-timeout = 2m
+            pekko.stream.materializer.subscription-timeout.timeout = 2m
+            pekko.io.tcp.register-timeout = 2m
+            pekko.remote.artery.advanced {
+              tcp.connection-timeout = 1m
+              handshake-timeout = 2m
+              handshake-retry-interval = 2s
+              inject-handshake-interval = 10s
+              outbound-restart-backoff = 5s
+            }
             pekko.cluster {
-              failure-detector { heartbeat-interval = 2s, acceptable-heartbeat-pause = 20s }
+              scheduler.tick-duration = 100ms
+              sharding.distributed-data.gossip-interval = 10s
+              sharding { retry-interval = 2s, waiting-for-state-timeout = 20s, updating-state-timeout = 20s, rebalance-interval = 1m }
+              failure-detector { heartbeat-interval = 2s, acceptable-heartbeat-pause = 20s, expected-response-after = 20s }
               split-brain-resolver.stable-after = 10m
               gossip-interval = 2s
               leader-actions-interval = 2s
@@ -106,14 +118,14 @@ class XenTest {
                 .until(() ->
                         SERVERS.stream()
                                 .allMatch(server ->
-                                        get("servers/" + server)
+                                        get(server, "servers/" + server)
                                                 .path("state")
                                                 .asText()
                                                 .equals("up")));
         Script.run("../../belay", "vm", "adopt", "web", "--api", "http://10.97.0.2:7350");
         Script.run("../../belay", "vm", "start", "web", "--api", "http://10.97.0.1:7350");
         awaitVm("protection", "PROTECTED");
-        var first = get("vms/web").path("primary").asText();
+        var first = get("witness", "vms/web").path("primary").asText();
         var second = SERVERS.get(1 - SERVERS.indexOf(first));
         var boot = awaitBoot();
         assertThat(guest.append("first")).contains(1L);
@@ -144,13 +156,13 @@ class XenTest {
                 .pollInterval(Duration.ofMillis(500))
                 .ignoreExceptions()
                 .untilAsserted(() -> {
-                    var vm = get("vms/web");
+                    var vm = get("witness", "vms/web");
                     assertThat(vm.path(field).asText()).as("%s", vm).isEqualTo(value);
                 });
     }
 
-    private static JsonNode get(String path) {
-        return Api.call(URI.create("http://10.97.0.1:7350"), "GET", "/api/v1/" + path, "").body();
+    private static JsonNode get(String node, String path) {
+        return Api.call(URI.create("http://10.97.0." + (NODES.indexOf(node) + 1) + ":7350"), "GET", "/api/v1/" + path, "").body();
     }
 
     private void powerOn() throws IOException {
@@ -187,6 +199,7 @@ class XenTest {
                 ip address add 10.97.0.%d/24 dev eth0; ip link set eth0 up
                 ip link add br0 up type bridge; ip link set eth1 up master br0
                 [ %s != alpha ] || virsh -c xen:///system define %s/web.xml
+                "$BELAY_QEMU" --version # loads it into the page cache
                 # Cached machine code would be for this machine's CPU.
                 export JAVA_TOOL_OPTIONS='-XX:+UnlockDiagnosticVMOptions -XX:-AOTAdapterCaching'
                 while :; do %s; done
