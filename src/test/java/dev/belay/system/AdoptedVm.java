@@ -64,6 +64,21 @@ record AdoptedVm(Cluster cluster, String name, Guest guest) {
                 .untilAsserted(() -> assertThat(cluster.vm(name).toString()).contains(text));
     }
 
+    /** Does in libvirt what its administrator and old backup jobs may do to a running VM. */
+    void interfere() {
+        var server = on(cluster.server(name));
+        assertThat(server.attempt("virsh backup-begin " + name).output())
+                .contains("error:", "block node");
+        client().goesOn(() ->
+                server.run(
+                        "kill -KILL $(cat /run/libvirtd.pid); until libvirtd --daemon; do sleep 0.1; done; virsh domstate "
+                                + name));
+        virsh(server.name(), "suspend");
+        awaitShown("virsh resume " + name);
+        virsh(server.name(), "resume");
+        awaitProtected();
+    }
+
     void migrate() {
         var to = cluster.other(cluster.server(name));
         client().goesOn(() -> {

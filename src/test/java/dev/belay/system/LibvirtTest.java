@@ -80,18 +80,23 @@ class LibvirtTest {
         assertThat(cluster.vm("db") + Api.text(LAB.lab(), "/api/v1/events"))
                 .contains("VmCreated")
                 .doesNotContain("s3cret");
-assertThat(alpha.run("stat -c %a " + LAB.lab().folder() + "/alpha/data/journal")).isEqualTo("700");
+        assertThat(alpha.run("stat -c %a " + LAB.lab().folder() + "/alpha/data/journal"))
+                .isEqualTo("700");
         vm.migrate();
         vm.cutPower();
 
         var server = vm.on(cluster.server("db"));
-        vm.client()
-                .goesOn(() ->
-                        server.run(
-                                "kill -KILL $(cat /run/libvirtd.pid); until libvirtd --daemon; do sleep 0.1; done; virsh domstate db"));
+        vm.interfere();
         server.run("truncate -s 1M /tmp/extra; virsh attach-disk db /tmp/extra vdb");
         vm.awaitShown("was changed in libvirt while");
         vm.belay("alpha", "stop --wait");
+        alpha.run("virsh domrename db other");
+        await().atMost(Cluster.PATIENCE)
+                .until(() ->
+                        alpha.attempt(alpha.belay("doctor --config " + LAB.lab().config("alpha")))
+                                .output()
+                                .contains("virsh domrename"));
+        alpha.run("virsh domrename other db");
         assertThat(vm.refusal("alpha", "change --memory 300")).contains("--from-libvirt");
         alpha.run("virsh setmaxmem db 300M --config");
         vm.awaitShown("was edited on alpha");

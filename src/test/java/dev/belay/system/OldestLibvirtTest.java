@@ -1,5 +1,7 @@
 package dev.belay.system;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import dev.belay.programs.LibvirtServer;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
@@ -31,6 +33,15 @@ class OldestLibvirtTest {
                         "--disk path=/var/lib/libvirt/images/scsi.raw,size=0.01,format=raw,bus=scsi --controller scsi,model=virtio-scsi --disk path=/var/lib/libvirt/images/sata.qcow2,size=0.01,bus=sata --disk device=cdrom");
         vm.belay("alpha", "adopt --mirror");
         vm.start();
+        var alpha = vm.on("alpha");
+        var backups = LAB.lab().sharedFolder() + "/backups";
+        alpha.run("mkdir " + backups);
+        vm.belay("alpha", "backup --to " + backups);
+        assertThat(
+                        alpha.attempt(alpha.belay("vm restore --replace " + backups + "/web-*"))
+                                .output())
+                .contains("would remove it from libvirt");
+        vm.interfere();
         vm.migrate();
         vm.failDisk();
         vm.cutPower();

@@ -162,7 +162,12 @@ class XenTest {
     }
 
     private static JsonNode get(String node, String path) {
-        return Api.call(URI.create("http://10.97.0." + (NODES.indexOf(node) + 1) + ":7350"), "GET", "/api/v1/" + path, "").body();
+        return Api.call(
+                        URI.create("http://10.97.0." + (NODES.indexOf(node) + 1) + ":7350"),
+                        "GET",
+                        "/api/v1/" + path,
+                        "")
+                .body();
     }
 
     private void powerOn() throws IOException {

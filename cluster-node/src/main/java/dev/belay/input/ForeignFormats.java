@@ -28,8 +28,8 @@ public final class ForeignFormats {
         var product =
                 PRODUCTS.entrySet().stream()
                         .filter(known -> known.getKey().stream().allMatch(node::has))
-// An adoption request has only the domain's name there.
-.filter(_ -> !node.path("domain").isTextual())
+                        // An adoption request has only the domain's name there.
+                        .filter(_ -> !node.path("domain").isTextual())
                         .map(Map.Entry::getValue)
                         .findFirst()
                         .or(() ->

@@ -1,7 +1,5 @@
 package dev.belay.node;
 
-import java.nio.file.Files;
-import java.nio.file.attribute.PosixFilePermissions;
 import dev.belay.cluster.Build;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.DisarmCountdown;
@@ -51,6 +49,8 @@ import dev.belay.server.IncarnationFile;
 import dev.belay.server.ServerNode;
 import dev.belay.tunnel.Tunnel;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -185,8 +185,10 @@ public final class RunningNode {
                                 settings.duration("journal.election-timeout-max"));
         try {
             // The log holds password hashes, and the screen passwords of adopted VMs.
-Files.setPosixFilePermissions(Files.createDirectories(journal.folder()), PosixFilePermissions.fromString("rwx------"));
-return RaftJournal.start(
+            Files.setPosixFilePermissions(
+                    Files.createDirectories(journal.folder()),
+                    PosixFilePermissions.fromString("rwx------"));
+            return RaftJournal.start(
                     journal,
                     why -> {
                         LOG.error("cluster log (Raft) stopped, exiting: {}", why);

@@ -311,8 +311,7 @@ final class Wiring implements VmSurroundings, ServerSurroundings {
         long now = model.changes();
         if (candidates.changes() != now) {
             candidates =
-                    new KnownCandidates(
-                            now, FailoverCandidates.of(self(), model.vms().values()));
+                    new KnownCandidates(now, FailoverCandidates.of(self(), model.vms().values()));
         }
         return candidates.all();
     }

@@ -173,7 +173,7 @@ final class QemuPairWork implements PairWork {
             refuseUnproven(replica.manifest().spec(), at.purpose());
             replica.media()
                     .whyNoCopy()
-                    .or(replica.libvirt()::hotplug)
+                    .or(replica.libvirt()::liveChange)
                     .ifPresent(why -> {
                         // The other copy has what is wished in its drives.
                         throw new HypervisorException(why, false);

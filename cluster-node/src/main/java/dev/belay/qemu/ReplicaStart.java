@@ -25,6 +25,7 @@ import dev.belay.qemu.pair.PairQmp;
 import dev.belay.qemu.pair.PairState;
 import dev.belay.qemu.pair.UnflushedOverlays;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.LibvirtGuest;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Remains;
 import dev.belay.qemu.replica.Replica;
@@ -490,7 +491,9 @@ final class ReplicaStart {
             startTpm(guestArrives);
         }
         processes.hold(replica.libvirt().launchQemu(directory, arguments));
-        return processes.connect("QEMU", Role.QEMU, replica.connections()::connectQemu);
+        var qmp = processes.connect("QEMU", Role.QEMU, replica.connections()::connectQemu);
+        LibvirtGuest.closePlaceholders(qmp, directory);
+        return qmp;
     }
 
     private QmpClient startQemu(List<String> command) throws IOException {

@@ -60,9 +60,9 @@ const backUp = ({ name }, plan) => {
 };
 
 /** @type {(vm: Vm, from?: Backup) => unknown} */
-const clone = ({ name }, from) => button('Clone', {
+const clone = ({ name, adopted }, from) => button('Clone', {
   title: `Clone ${from?.name ?? name}`, path: `vms/${name}/clone${from ? `?from=${encodeURIComponent(from.name)}` : ''}`,
-  text: 'The new VM is stopped and has new MAC addresses. A static IP address in the guest stays the same.',
+  text: `The new VM is stopped and has new MAC addresses. A static IP address in the guest stays the same.${adopted ? " It has Belay's virtual hardware and is not in libvirt." : ''}`,
   inputs: [{ label: 'Name of the new VM', name: 'as', isRequired: true }],
 });
 

@@ -20,7 +20,7 @@ export const isGuestDisk = (/** @type {Disk} */ disk) => disk.bus !== 'FLASH' &&
 export const devices = (vm, me) => {
   const canChange = mayOrder(me) && vm.state === 'Stopped' && !vm.adopted;
   const hint = vm.adopted
-    ? `To change devices, shut down the VM, edit it in libvirt, and run belay vm change ${vm.name} --from-libvirt on that server.`
+    ? html`To change devices, shut down the VM, edit it in libvirt, and run this on that server:<br><code>belay vm change ${vm.name} --from-libvirt</code>`
     : 'Shut down the VM to add or remove devices, or to change a NIC.';
   return html`<section id="devices"><h2>Devices</h2>
     ${items([

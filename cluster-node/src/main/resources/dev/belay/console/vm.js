@@ -60,7 +60,7 @@ function orders({ name, desired, state, level, primary, secondary, adopted }, no
     ${reboot} ${forced}
     ${button('Change protection level', {
       title: `Protection level for ${name}`, label: 'Save', text: `Current level: ${level.toLowerCase()}.`, path: `${path}/protect`,
-      inputs: [{ label: 'Level', name: 'level', now: level.toLowerCase(), choices: () => Object.entries(levels).map(([one, what]) => [one.toLowerCase(), `${one.toLowerCase()}: ${what}`]) }],
+      inputs: [{ label: 'Level', name: 'level', now: level.toLowerCase(), choices: () => Object.entries(levels).filter(([one]) => !adopted || one !== 'SYSTEM').map(([one, what]) => [one.toLowerCase(), `${one.toLowerCase()}: ${what}`]) }],
     })}
     ${state === 'Lockstep' ? button('Switch over', { title: `Switch ${name} over to ${secondary}?`, text: `Clients may notice a brief delay. Server ${primary} becomes the secondary.`, path: `${path}/switchover` }) : nothing}
     ${state === 'Running' && others.length ? button('Migrate', {

@@ -387,7 +387,8 @@ public final class VmCommand extends ApiCommand {
             aliases = "rm",
             description = {
                 "Delete a stopped VM. Its disks are kept.",
-                "Use 'belay vm disks' to list or remove its mirrored disks, or 'belay vm create --with-old-disks' to reuse them."
+                "Use 'belay vm disks' to list or remove its mirrored disks, or 'belay vm create --with-old-disks' to reuse them.",
+                "An adopted VM is also removed from libvirt; 'belay vm release' keeps it there."
             },
             mixinStandardHelpOptions = true)
     int delete(

@@ -97,6 +97,12 @@ final class VmRestoreCommand extends VmSubcommand {
             throw nameTaken(name);
         }
         if (existing.isPresent()) {
+            if (existing.get().body().has("adopted")) {
+                throw new CliException(
+                        "Replacing '%s' would remove it from libvirt and change its hardware."
+                                .formatted(name),
+                        "Use belay vm revert, restore it under another name with --as, or delete it first.");
+            }
             refuseForeign(session, backup, name);
         }
         verify(session, backup);

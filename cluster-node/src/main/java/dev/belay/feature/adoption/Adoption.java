@@ -49,6 +49,11 @@ record Adoption(Job job, Adoption.Request request) {
                         .formatted(request.domain(), spec.name(), level(spec));
             }
             adopt(domain, spec, disks);
+            job.warn(
+                    "libvirt's own backups and snapshots do not work on an adopted VM. "
+                            + (request.mirror()
+                                    ? "Use belay vm backup."
+                                    : "Back it up on the storage or in the guest."));
             return "%1$s is adopted at level %2$s and is stopped.%3$s Start it with: belay vm start %1$s"
                     .formatted(
                             spec.name(),

@@ -71,7 +71,7 @@ record Release(Job job, Vm vm) {
                         .formatted(name, job.server())
                 + (written.isEmpty()
                         ? ""
-                        : " Its newest data is in %s. Once it works, delete its original files and Belay's copies (belay vm disks)."
+                        : " Its newest data is in %s. Once it works, delete its original files and Belay's copies (belay vm disks). Its snapshots and backups remain, but only belay vm restore can use them."
                                 .formatted(
                                         written.values().stream()
                                                 .map(Path::toString)

@@ -2,6 +2,7 @@ package dev.belay.qemu.libvirt;
 
 import dev.belay.model.Adopted;
 import dev.belay.model.VmSpec;
+import dev.belay.os.Tool;
 import dev.belay.qemu.host.XenHost;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -55,10 +56,16 @@ public final class DomainCheck {
     }
 
     /**
-     * Says whether devices were changed while the VM runs. They would bypass the mirror and the
-     * packet filter.
+     * Says whether the running VM was paused, or its devices were changed. Those would bypass the
+     * mirror and the packet filter.
      */
-    public static Optional<String> hotplug(Adopted adopted, String status) {
+    public static Optional<String> liveChange(Adopted adopted, String status) {
+        if (status.contains("<domstatus state='paused' reason='user'")) {
+            return Optional.of(
+                    "the VM was paused in libvirt. Resume it on its server: virsh resume "
+                            + Tool.word(adopted.domain()));
+        }
+
         return Stream.of(status)
                 .filter(xml -> !xml.isEmpty())
                 .flatMap(xml -> Tag.parse(xml).all("domain").stream())

@@ -69,7 +69,12 @@ public record Virsh(Adopted.Driver driver) {
     }
 
     public String network(String name) {
-        return query("net-dumpxml", "--network=" + name);
+        try {
+            return query("net-dumpxml", "--network=" + name);
+        } catch (HypervisorException e) {
+            throw new HypervisorException(
+                    e.getMessage() + " Attach the NIC to a bridge that all servers have.", true);
+        }
     }
 
     /** Returns the names of the domains that have a state such as {@code --with-snapshot}. */
@@ -82,7 +87,15 @@ public record Virsh(Adopted.Driver driver) {
     }
 
     void define(String xml) {
-        run(CHANGE_LIMIT, xml, "define", "/dev/stdin");
+        try {
+            run(CHANGE_LIMIT, xml, "define", "/dev/stdin");
+        } catch (HypervisorException e) {
+            throw String.valueOf(e.getMessage()).contains("is already defined with uuid")
+                    ? new HypervisorException(
+                            "The VM was renamed in libvirt. Restore its name with virsh domrename.",
+                            true)
+                    : e;
+        }
     }
 
     void createPaused(String xml, StartDirectory directory) throws IOException {

@@ -95,7 +95,7 @@ final class DiskCopies {
         Reach.check(at);
         // Copying parts of a disk rests on blocks that are kept meanwhile.
         // Before 10.1, a failure to keep one fails the guest's write.
-boolean mayCopyParts = qmp.isAtLeast(10, 1) &&  KeptBlocks.canTell(qmp);
+        boolean mayCopyParts = qmp.isAtLeast(10, 1) && KeptBlocks.canTell(qmp);
         var files =
                 ReplicaFiles.of(settings.runDir(), manifest.right().vm(), manifest.right().epoch());
         noted =

@@ -148,8 +148,10 @@ public final class PairQmp {
     public Map<String, Map<String, String>> nodes() {
         var found = new HashMap<String, Map<String, String>>();
         for (var node : run("query-named-block-nodes", QmpClient.arguments().put("flat", true))) {
-            if (!node.has("children")) { return nodesFromGraph(); }
-var children = new TreeMap<String, String>();
+            if (!node.has("children")) {
+                return nodesFromGraph();
+            }
+            var children = new TreeMap<String, String>();
             for (var child : node.path("children")) {
                 children.put(child.path("child").asText(), child.path("node-name").asText());
             }
@@ -158,28 +160,32 @@ var children = new TreeMap<String, String>();
         return found;
     }
 
-/** Before 10.1, only this command shows the children. libvirt may run such a QEMU. */
-private Map<String, Map<String, String>> nodesFromGraph() {
-var graph = run("x-debug-query-block-graph");
-var names = new HashMap<JsonNode, String>();
-var found = new HashMap<String, Map<String, String>>();
-for (var node : graph.path("nodes")) {
-if (node.path("type").asText().equals("block-driver")) {
-names.put(node.path("id"), node.path("name").asText());
-found.put(node.path("name").asText(), new TreeMap<>());
-} }
-for (var edge : graph.path("edges")) {
-var children = found.get(names.get(edge.path("parent")));
-var child = names.get(edge.path("child"));
-if (children != null && child != null) { children.put(edge.path("name").asText(), child); }
-}
-return found; }
+    /** Before 10.1, only this command shows the children. libvirt may run such a QEMU. */
+    private Map<String, Map<String, String>> nodesFromGraph() {
+        var graph = run("x-debug-query-block-graph");
+        var names = new HashMap<JsonNode, String>();
+        var found = new HashMap<String, Map<String, String>>();
+        for (var node : graph.path("nodes")) {
+            if (node.path("type").asText().equals("block-driver")) {
+                names.put(node.path("id"), node.path("name").asText());
+                found.put(node.path("name").asText(), new TreeMap<>());
+            }
+        }
+        for (var edge : graph.path("edges")) {
+            var children = found.get(names.get(edge.path("parent")));
+            var child = names.get(edge.path("child"));
+            if (children != null && child != null) {
+                children.put(edge.path("name").asText(), child);
+            }
+        }
+        return found;
+    }
 
-boolean isAtLeast(int major, int minor) {
-var version = run("query-version").path("qemu");
-int actual = version.path("major").asInt();
-return actual > major || (actual == major && version.path("minor").asInt() >= minor); }
-
+    boolean isAtLeast(int major, int minor) {
+        var version = run("query-version").path("qemu");
+        int actual = version.path("major").asInt();
+        return actual > major || (actual == major && version.path("minor").asInt() >= minor);
+    }
 
     /**
      * Whether a secondary that took over has written the disk's overlays back, and its guest writes

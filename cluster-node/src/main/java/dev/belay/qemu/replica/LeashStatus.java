@@ -49,7 +49,7 @@ public record LeashStatus(long leash, long child, long childStart, String state)
             return "killed by its watchdog because the lease expired";
         }
         if (state.equals("gone")) {
-            return "exited; see its log in /var/log/libvirt/qemu";
+            return "see its log in /var/log/libvirt/qemu";
         }
         if (state.startsWith("exited:")) {
             return "exit status " + state.substring("exited:".length());

@@ -2,15 +2,18 @@ package dev.belay.qemu.replica;
 
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.os.Waiting;
 import dev.belay.qemu.libvirt.Domain;
 import dev.belay.qemu.libvirt.DomainCheck;
 import dev.belay.qemu.libvirt.StartDefinition;
 import dev.belay.qemu.libvirt.StartDirectory;
 import dev.belay.qemu.libvirt.Virsh;
+import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -19,7 +22,7 @@ import java.util.Optional;
 public final class LibvirtGuest {
     private final Replica replica;
     private String lastStatus = "";
-    private Optional<String> hotplug = Optional.empty();
+    private Optional<String> liveChange = Optional.empty();
 
     LibvirtGuest(Replica replica) {
         this.replica = replica;
@@ -68,6 +71,23 @@ public final class LibvirtGuest {
         return found.getFirst();
     }
 
+    /** Otherwise libvirt's backups would copy the placeholders, and report success. */
+    public static void closePlaceholders(QmpClient qmp, StartDirectory directory) {
+        var limit = Duration.ofSeconds(30);
+        Waiting.reply(qmp.execute("query-named-block-nodes", limit))
+                .valueStream()
+                .filter(node -> node.path("file").asText().startsWith(directory.path() + "/"))
+                .map(node -> node.path("node-name").asText())
+                // "libvirt-1-format" has to go before its child "libvirt-1-storage".
+                .sorted()
+                .forEach(name ->
+                        Waiting.reply(
+                                qmp.execute(
+                                        "blockdev-del",
+                                        QmpClient.arguments().put("node-name", name),
+                                        limit)));
+    }
+
     void create(StartDefinition definition, StartDirectory directory) throws IOException {
         try (var domain = Domain.lock(spec().adopted().orElseThrow().uuid())) {
             domain.define(spec());
@@ -75,17 +95,17 @@ public final class LibvirtGuest {
         }
     }
 
-    /** See {@link DomainCheck#hotplug}. */
-    public synchronized Optional<String> hotplug() {
+    /** See {@link DomainCheck#liveChange}. */
+    public synchronized Optional<String> liveChange() {
         spec().adopted()
                 .ifPresent(adopted -> {
                     var status = new Virsh(adopted.driver()).status(adopted.domain());
                     if (!status.equals(lastStatus)) {
-                        hotplug = DomainCheck.hotplug(adopted, status);
+                        liveChange = DomainCheck.liveChange(adopted, status);
                         lastStatus = status;
                     }
                 });
-        return hotplug;
+        return liveChange;
     }
 
     private VmSpec spec() {

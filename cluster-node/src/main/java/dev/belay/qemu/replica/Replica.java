@@ -315,7 +315,7 @@ public final class Replica {
     public Optional<String> trouble() {
         return isRunning() && (!isHolder() || manifest.spec().runsOnXen())
                 ? news.trouble()
-                        .or(libvirt::hotplug)
+                        .or(libvirt::liveChange)
                         .or(sleep::trouble)
                         .or(this::cutOff)
                         .or(media::trouble)

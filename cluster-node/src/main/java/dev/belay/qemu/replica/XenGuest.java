@@ -64,13 +64,18 @@ public record XenGuest(Replica replica) {
         VIRSH.change("resume", uuid());
     }
 
-    /** Asks the guest to shut down. {@code virsh shutdown} can block libvirt while it waits for an answer. */
+    /**
+     * Asks the guest to shut down. {@code virsh shutdown} can block libvirt while it waits for an
+     * answer.
+     */
     void shutDown() {
         try {
             var key = "/local/domain/" + Files.readString(idFile()) + "/control/shutdown";
-var result = Tool.run(LIMIT, List.of("xenstore-write", key, "poweroff"));
-if (!result.ok()) { throw new IOException(result.complaint()); }
-} catch (IOException e) {
+            var result = Tool.run(LIMIT, List.of("xenstore-write", key, "poweroff"));
+            if (!result.ok()) {
+                throw new IOException(result.complaint());
+            }
+        } catch (IOException e) {
             log.warn(
                     "{}: could not send the shutdown request: {}", replica.right(), e.getMessage());
         }
