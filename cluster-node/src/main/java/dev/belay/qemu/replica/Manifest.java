@@ -168,11 +168,13 @@ public record Manifest(
      */
     public void write(Path file) throws IOException {
         var fresh = file.resolveSibling(file.getFileName() + ".tmp");
-        Files.deleteIfExists(fresh);
         // The specification may contain passwords.
-        Files.createFile(
-                fresh,
-                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+        if (Files.notExists(fresh)) {
+            Files.createFile(
+                    fresh,
+                    PosixFilePermissions.asFileAttribute(
+                            PosixFilePermissions.fromString("rw-------")));
+        }
         Files.write(fresh, StoredJson.MAPPER.writeValueAsBytes(this));
         Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
     }
