@@ -90,8 +90,9 @@ class ModuleWallsTest {
                         "dev.belay.qemu..",
                         "dev.belay.node..",
                         "dev.belay.config",
-                        // Converts disks with qemu-img.
+                        // These convert disks with qemu-img, and take VMs from libvirt.
                         "dev.belay.foreign.disk",
+                        "dev.belay.foreign.libvirt",
                         "dev.belay.doctor..")
                 // The benchmarks' baseline is QEMU without Belay.
                 .and()

@@ -1,19 +1,13 @@
 package dev.belay.feature.adoption;
 
-import dev.belay.admin.ClusterReader;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.foreign.disk.Staging;
+import dev.belay.foreign.libvirt.AdoptedVms;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
-import dev.belay.model.VmSpec;
 import dev.belay.os.PeriodicTask;
-import dev.belay.qemu.libvirt.DomainSync;
-import dev.belay.qemu.replica.LibvirtGuest;
-import java.nio.file.Path;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 
 /** Wires up {@code vm adopt} and {@code vm release}, and keeps libvirt's definitions up to date. */
@@ -24,16 +18,15 @@ public final class AdoptionFeature {
     public static Feature of(NodeContext node, Optional<Staging> staging) {
         return new Feature(
                 api -> resources(api, staging),
-                staging.stream().map(files -> sync(node, files.settings().runDir())).toList());
+                staging.stream().map(files -> sync(node, files)).toList());
     }
 
     public static List<Resource> resources(ApiContext api, Optional<Staging> staging) {
         return List.of(new AdoptionResource(api, staging));
     }
 
-    private static PeriodicTask sync(NodeContext node, Path runDir) {
-        var sync =
-                new DomainSync(() -> adopted(node.reader()), vm -> LibvirtGuest.exists(runDir, vm));
+    private static PeriodicTask sync(NodeContext node, Staging staging) {
+        var sync = AdoptedVms.sync(node.reader(), staging);
         return new PeriodicTask(
                 "libvirt",
                 "update libvirt's definitions",
@@ -43,14 +36,5 @@ public final class AdoptionFeature {
                         sync.run();
                     }
                 });
-    }
-
-    /** Returns the adopted VMs by UUID. */
-    static Map<String, VmSpec> adopted(ClusterReader reader) {
-        var found = new HashMap<String, VmSpec>();
-        for (var vm : reader.vms()) {
-            vm.vm().spec().adopted().ifPresent(domain -> found.put(domain.uuid(), vm.vm().spec()));
-        }
-        return found;
     }
 }

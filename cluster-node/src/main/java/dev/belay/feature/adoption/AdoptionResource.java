@@ -5,6 +5,10 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.vm.VmCreator;
 import dev.belay.feature.vm.VmResource;
 import dev.belay.foreign.disk.Staging;
+import dev.belay.foreign.libvirt.Adoption;
+import dev.belay.foreign.libvirt.Job;
+import dev.belay.foreign.libvirt.Redefinition;
+import dev.belay.foreign.libvirt.Release;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
@@ -136,7 +140,9 @@ record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Re
                                         "This server is busy with other libvirt VMs. See: belay tasks");
                             }
                             try {
-                                new Job(api, new VmCreator(api, caller), files, started).run(work);
+                                var vms = new VmCreator(api, caller);
+                                new Job(api, vms::refuseConflicts, vms::request, files, started)
+                                        .run(work);
                             } finally {
                                 JOBS.release();
                             }

@@ -1,12 +1,13 @@
-package dev.belay.feature.adoption;
+package dev.belay.foreign.libvirt;
 
-import dev.belay.feature.vm.VmCreator;
-import dev.belay.feature.vm.VmResource;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.foreign.disk.Staging;
 import dev.belay.http.ApiContext;
 import dev.belay.http.ProblemException;
 import dev.belay.input.ProgressJob;
 import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.libvirt.DomainCheck;
@@ -19,25 +20,33 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+import java.util.function.Consumer;
 
 /** What an adoption, a redefinition and a release have in common. Blocks. */
-record Job(ApiContext api, VmCreator vms, Staging staging, ProgressJob progress) {
+public record Job(
+        ApiContext api,
+        Consumer<VmSpec> refuseConflicts,
+        BiFunction<VmName, VmInput.Request, CompletionStage<VmState>> request,
+        Staging staging,
+        ProgressJob progress) {
     private static final Duration SERVER_LIMIT = Duration.ofSeconds(60);
     private static final long POLL_MILLIS = 100;
 
-    interface Work {
+    public interface Work {
         /** Returns the result, for people. */
         String run(Job job) throws IOException;
     }
 
-    void run(Work work) throws IOException {
+    public void run(Work work) throws IOException {
         try {
             progress.tell(
                     Map.of("done", true, "server", server().value(), "message", work.run(this)));
         } catch (ProblemException e) {
             throw new IOException(e.problem().detail() + " " + e.problem().hint(), e);
         } catch (HypervisorException e) {
-            throw new IOException(e.getMessage() + VmResource.UNCHANGED, e);
+            throw new IOException(e.getMessage() + " Nothing was changed.", e);
         } catch (FileSystemException e) {
             throw new IOException("Cannot access a file: " + e, e);
         }
@@ -101,7 +110,7 @@ record Job(ApiContext api, VmCreator vms, Staging staging, ProgressJob progress)
         if (!Waiting.until(
                 SERVER_LIMIT,
                 POLL_MILLIS,
-                () -> AdoptionFeature.adopted(api.reader()).containsKey(uuid) == isAdopted)) {
+                () -> AdoptedVms.byUuid(api.reader()).containsKey(uuid) == isAdopted)) {
             throw new IOException(
                     "The change is stored, but this server has lost contact with the cluster.");
         }

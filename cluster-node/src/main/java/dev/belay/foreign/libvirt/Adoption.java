@@ -1,4 +1,4 @@
-package dev.belay.feature.adoption;
+package dev.belay.foreign.libvirt;
 
 import dev.belay.decision.VmInput;
 import dev.belay.foreign.Mapping;
@@ -25,10 +25,10 @@ import java.util.Set;
  * Takes a shut-off domain of this server's libvirt under Belay's control. Its own files are only
  * read. Blocks.
  */
-record Adoption(Job job, Adoption.Request request) {
-    record Request(String domain, Optional<VmName> name, boolean mirror, boolean dryRun) {}
+public record Adoption(Job job, Adoption.Request request) {
+    public record Request(String domain, Optional<VmName> name, boolean mirror, boolean dryRun) {}
 
-    String run() throws IOException {
+    public String run() throws IOException {
         var virsh = Virsh.local();
         virsh.version(false);
         if (!virsh.domains().contains(request.domain())) {
@@ -39,7 +39,7 @@ record Adoption(Job job, Adoption.Request request) {
         var definition = virsh.definition(request.domain());
         try (var domain = Domain.lock(definition.uuid())) {
             var spec = describe(virsh, definition);
-            job.vms().refuseConflicts(spec);
+            job.refuseConflicts().accept(spec);
             job.requireFit(DiskTransfer.withEmptyCopies(spec));
             warnOfLocalDisks(spec);
             var disks = new DiskTransfer(job);
@@ -65,7 +65,7 @@ record Adoption(Job job, Adoption.Request request) {
     }
 
     private VmSpec describe(Virsh virsh, Definition definition) {
-        var known = AdoptionFeature.adopted(job.api().reader()).get(definition.uuid());
+        var known = AdoptedVms.byUuid(job.api().reader()).get(definition.uuid());
         if (known != null) {
             throw Job.refusal("This VM is already adopted as '%s'.".formatted(known.name()));
         }
@@ -134,7 +134,7 @@ record Adoption(Job job, Adoption.Request request) {
             var copied = disks.copyIn(spec, directory);
             job.progress().ignoreCancel();
             mayExist = true;
-            Waiting.reply(job.vms().request(spec.name(), new VmInput.Create(copied, false)));
+            Waiting.reply(job.request().apply(spec.name(), new VmInput.Create(copied, false)));
             job.awaitView(spec.adopted().orElseThrow().uuid(), true);
         } finally {
             job.staging().release(directory);

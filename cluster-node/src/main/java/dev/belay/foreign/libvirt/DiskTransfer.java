@@ -1,4 +1,4 @@
-package dev.belay.feature.adoption;
+package dev.belay.foreign.libvirt;
 
 import dev.belay.model.Adopted;
 import dev.belay.model.DiskKind;

@@ -1,4 +1,4 @@
-package dev.belay.feature.adoption;
+package dev.belay.foreign.libvirt;
 
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.Vm;
@@ -25,12 +25,12 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /** Gives a stopped VM back to this server's libvirt, with its newest data in new files. Blocks. */
-record Release(Job job, Vm vm) {
+public record Release(Job job, Vm vm) {
     private static final Path IMAGES = Path.of("/var/lib/libvirt/images");
     private static final DateTimeFormatter TIME =
             DateTimeFormatter.ofPattern("yyyyMMdd-HHmmss").withZone(ZoneOffset.UTC);
 
-    String run() throws IOException {
+    public String run() throws IOException {
         var name = vm.spec().name();
         var uuid = vm.spec().adopted().orElseThrow().uuid();
         var written = new LinkedHashMap<String, Path>();
@@ -53,7 +53,7 @@ record Release(Job job, Vm vm) {
             }
             job.progress().ignoreCancel();
             try {
-                var left = Waiting.reply(job.vms().request(name, new VmInput.Delete(false)));
+                var left = Waiting.reply(job.request().apply(name, new VmInput.Delete(false)));
                 if (left instanceof VmState.Absent absent && absent.last().isAfter(vm.epoch())) {
                     throw Job.refusal(
                             "The VM ran again at the last moment; belay vm disks lists its newest data.");

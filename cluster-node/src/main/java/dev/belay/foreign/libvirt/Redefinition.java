@@ -1,4 +1,4 @@
-package dev.belay.feature.adoption;
+package dev.belay.foreign.libvirt;
 
 import dev.belay.decision.VmInput;
 import dev.belay.model.DiskSpec;
@@ -15,8 +15,8 @@ import java.io.IOException;
 import java.util.Optional;
 
 /** Takes over what was edited in this server's libvirt. Blocks. */
-record Redefinition(Job job, VmSpec now) {
-    String run() throws IOException {
+public record Redefinition(Job job, VmSpec now) {
+    public String run() throws IOException {
         var adopted = now.adopted().orElseThrow();
         try (var domain = Domain.lock(adopted.uuid())) {
             var virsh = Virsh.local();
@@ -38,7 +38,7 @@ record Redefinition(Job job, VmSpec now) {
                             DiskTransfer.withFlashBytes(
                                     definition.spec(now.name(), virsh::network),
                                     adopted.flashBytes()));
-            job.vms().refuseConflicts(next);
+            job.refuseConflicts().accept(next);
             job.requireFit(DiskTransfer.withEmptyCopies(next));
             if (LibvirtGuest.exists(job.staging().settings().runDir(), now.name())) {
                 throw Job.refusal("The VM was started meanwhile. Stop it, and try again.");
@@ -46,7 +46,7 @@ record Redefinition(Job job, VmSpec now) {
             TrialStart.run(domain, next);
             job.progress().ignoreCancel();
             Waiting.reply(
-                    job.vms().request(now.name(), new VmInput.Change(next, Optional.of(now))));
+                    job.request().apply(now.name(), new VmInput.Change(next, Optional.of(now))));
             if (next.adopted().equals(now.adopted())) {
                 // Only the file's spelling differed, so the periodic sync sees nothing to do.
                 domain.redefine(next);
