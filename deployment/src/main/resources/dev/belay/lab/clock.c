@@ -65,7 +65,8 @@ int pthread_cond_timedwait(pthread_cond_t *restrict cond, pthread_mutex_t *restr
     if (!real) real = dlvsym(RTLD_NEXT, "pthread_cond_timedwait", "GLIBC_2.3.2");
     if (!real) real = dlsym(RTLD_NEXT, "pthread_cond_timedwait");
     struct timespec at = *until;
-    int monotonic = cond->__data.__wrefs & 2; // where glibc keeps the clock of a condition
+    // The layout of a condition differs between glibc versions, but no uptime is as large as the date.
+    int monotonic = at.tv_sec < 1000000000;
     if (ahead && !monotonic) shift(&at, -*ahead);
     return real(cond, mutex, &at);
 }
