@@ -76,9 +76,10 @@ class SnapshotTest {
 
         belay("vm snapshots %s --remove one", level);
         belay("vm revert %s two --yes --wait", level);
-        awaitProtected(level);
         cluster.awaitAnswer(guest);
         assertThat(guest.lines()).isEqualTo(2);
+        // Only now: an emulated secondary can crash while the guest boots, and is then replaced.
+        awaitProtected(level);
         assertThat(Files.mismatch(leg("alpha", level), leg("bravo", level))).isEqualTo(-1);
 
         // The VM needs the snapshot no longer, not even for a new second copy.
