@@ -9,6 +9,7 @@ import dev.belay.qemu.backup.Backup;
 import dev.belay.qemu.network.Ipv6Rule;
 import dev.belay.qemu.pair.PairHalf;
 import dev.belay.qemu.pair.PairState;
+import dev.belay.qemu.replica.FoundLeashes;
 import dev.belay.qemu.replica.LeashStatus;
 import dev.belay.qemu.replica.Manifest;
 import dev.belay.qemu.replica.Manifest.Phase;
@@ -52,6 +53,8 @@ final class FoundReplicas {
     /** Replicas that do not run, but whose remains cannot be cleared away yet. */
     private final Map<ReplicaFiles, ReplicaStatus> unburied = new ConcurrentHashMap<>();
 
+    private volatile List<FoundLeashes> unattached = List.of();
+
     FoundReplicas(
             SharedParts shared,
             Pairs pairs,
@@ -69,13 +72,30 @@ final class FoundReplicas {
         return unburied.values();
     }
 
+    /** Passes a grant on to the instances that {@link #adopt} is still working on. */
+    void extend(Incarnation incarnation, long deadline) {
+        unattached.forEach(leashes -> leashes.extend(incarnation, deadline));
+    }
+
     /**
      * All that live are known, and so get every grant, before the first of them is talked to: one
      * that hangs costs none of the others anything.
      */
     List<ReplicaStatus> adopt() {
+        var all = ReplicaFiles.all(shared.settings().runDir());
+        unattached = all.stream().flatMap(files -> FoundLeashes.of(files).stream()).toList();
+        try {
+            unattached.stream().map(FoundLeashes::incarnation).distinct().forEach(extendAgain);
+            log.info("found the watchdogs of {} instances", unattached.size());
+            return adopt(all);
+        } finally {
+            unattached = List.of();
+        }
+    }
+
+    private List<ReplicaStatus> adopt(List<ReplicaFiles> all) {
         var found = new ArrayList<CompletionStage<Optional<ReplicaStatus>>>();
-        for (var files : ReplicaFiles.all(shared.settings().runDir())) {
+        for (var files : all) {
             var alive = manifest(files).flatMap(manifest -> alive(files, manifest));
             found.add(
                     alive.isPresent()

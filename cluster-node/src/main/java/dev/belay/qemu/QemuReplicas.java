@@ -194,6 +194,7 @@ final class QemuReplicas implements Replicas {
         if (!shared.leases().grant(incarnation, deadline)) {
             return;
         }
+        found.extend(incarnation, deadline);
         var taps = new ArrayList<String>();
         for (var replica : shared.replicas().all()) {
             if (replica.right().incarnation().equals(incarnation)) {

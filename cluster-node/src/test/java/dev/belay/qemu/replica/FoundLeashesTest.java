@@ -1,0 +1,67 @@
+package dev.belay.qemu.replica;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.model.Epoch;
+import dev.belay.model.Incarnation;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.Channels;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+@Timeout(120)
+class FoundLeashesTest {
+    private static final RunRight RIGHT =
+            new RunRight(
+                    new VmName("web"), new Epoch(9), new ServerName("alpha"), new Incarnation(4));
+
+    private static Manifest starting() throws IOException {
+        return Manifest.starting(RIGHT, VmSpec.of(RIGHT.vm(), 64), List.of(), List.of());
+    }
+
+    @Test
+    void onlyAGrantForItsIncarnationReachesTheWatchdog(@TempDir Path dir) throws IOException {
+        var files = new ReplicaFiles(dir, RIGHT.vm(), RIGHT.epoch());
+        starting().toRunning().write(files.manifest());
+        try (var watchdog = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
+            watchdog.bind(UnixDomainSocketAddress.of(files.leashSocket(ReplicaFiles.Role.STORAGE)));
+            var found = FoundLeashes.of(files).orElseThrow();
+
+            found.extend(new Incarnation(5), 2000);
+            found.extend(RIGHT.incarnation(), 1000);
+
+            try (var commands =
+                    new BufferedReader(Channels.newReader(watchdog.accept(), US_ASCII))) {
+                assertThat(commands.readLine()).isEqualTo("extend 1000");
+            }
+        }
+    }
+
+    @Test
+    void anUnfinishedStartOrABrokenManifestGetsNoGrant(@TempDir Path dir) throws IOException {
+        var files = new ReplicaFiles(dir, RIGHT.vm(), RIGHT.epoch());
+        assertThat(FoundLeashes.of(files)).isEmpty();
+        starting().write(files.manifest());
+        assertThat(FoundLeashes.of(files)).isEmpty();
+
+        starting().toRunning().write(files.manifest());
+        var whole = Files.readString(files.manifest()).strip();
+        for (int length = 0; length < whole.length(); length++) {
+            Files.writeString(files.manifest(), whole.substring(0, length));
+            assertThat(FoundLeashes.of(files)).isEmpty();
+        }
+    }
+}
