@@ -71,9 +71,13 @@ public final class EchoClient implements AutoCloseable {
     }
 
     private void run() {
-        while (!closed) {
-            talk();
-            Shell.pause(PAUSE_MILLIS);
+        try {
+            while (!closed) {
+                talk();
+                Thread.sleep(PAUSE_MILLIS);
+            }
+        } catch (InterruptedException e) {
+            closed = true;
         }
     }
 

@@ -52,14 +52,14 @@ record LabGuests(LabHandle lab) {
 
     /**
      * Whether a process is a QEMU. A leash is started with the whole command of its QEMU, but is
-     * none; nor is the shell of a wrapper script, which shows no command at all for the moment in
-     * which QEMU takes its place.
+     * none; nor is the env that starts it, or the shell of a wrapper script, which shows no command
+     * at all for the moment in which QEMU takes its place.
      */
-    private static boolean isQemu(String commandLine) {
+    static boolean isQemu(String commandLine) {
         var first = commandLine.split(" ", 2)[0];
         return commandLine.contains("qemu-system")
                 && !first.endsWith("leash")
-                && !first.matches("(.*/)?(ba|da)?sh");
+                && !first.matches("(.*/)?((ba|da)?sh|env)");
     }
 
     /**
