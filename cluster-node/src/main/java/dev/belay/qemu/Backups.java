@@ -14,18 +14,37 @@ import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 
 /** Begins backups: one of a VM at a time, as two would need the same names. */
-record Backups(SharedParts shared, Pairs pairs) {
+final class Backups {
     /** Each has threads that a target may hold up for ever. */
     private static final int MOST = 8;
 
     /** Whoever asked waits a little longer than this. */
     private static final Duration TURN = Duration.ofSeconds(3);
+
+    private final SharedParts shared;
+    private final Pairs pairs;
+    private final Map<Backup, VmName> recent = new ConcurrentHashMap<>();
+
+    Backups(SharedParts shared, Pairs pairs) {
+        this.shared = shared;
+        this.pairs = pairs;
+    }
+
+    /** Whether a backup or resize holds the VM's disks, or retention is still to be applied. */
+    boolean isSaving(VmName vm) {
+        return shared.saved().contains(vm)
+                || recent.entrySet().stream()
+                        .anyMatch(
+                                entry -> entry.getValue().equals(vm) && entry.getKey().isActive());
+    }
 
     /**
      * Runs on a thread of its own: all virtual ones together stand still with a few dead targets.
@@ -77,15 +96,19 @@ record Backups(SharedParts shared, Pairs pairs) {
                     false);
         }
         Runnable release = () -> shared.saved().remove(vm);
-        return Backup.begin(
-                shared.settings(),
-                job,
-                () ->
-                        switch (job.disks()) {
-                            case BackupJob.InUse(var right) -> snapshot(right, release);
-                            case BackupJob.Offline disks -> offline(disks, release);
-                        },
-                release);
+        var backup =
+                Backup.begin(
+                        shared.settings(),
+                        job,
+                        () ->
+                                switch (job.disks()) {
+                                    case BackupJob.InUse(var right) -> snapshot(right, release);
+                                    case BackupJob.Offline disks -> offline(disks, release);
+                                },
+                        release);
+        recent.keySet().removeIf(earlier -> !earlier.isActive());
+        recent.put(backup, vm);
+        return backup;
     }
 
     private BackupSource snapshot(RunRight right, Runnable release) {

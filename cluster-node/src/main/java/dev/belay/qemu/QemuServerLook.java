@@ -291,6 +291,6 @@ final class QemuServerLook implements ServerLook {
 
     @Override
     public boolean isSaving(VmName vm) {
-        return shared.saved().contains(vm);
+        return backups.isSaving(vm);
     }
 }

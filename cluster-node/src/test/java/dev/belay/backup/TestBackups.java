@@ -13,6 +13,11 @@ import java.util.Set;
 
 /** Writes small backups as a server does. */
 public record TestBackups(Path target) {
+    public static final String SPEC =
+            """
+            {"name": "web", "memoryMiB": 64, "disks": [{"name": "root", "kind": "MIRRORED", "image": "root.qcow2", "format": "qcow2", "sizeMiB": 0}]}
+            """;
+
     public static BackupContext history(String cluster, String vmId, String series) {
         return new BackupContext(
                 cluster, vmId, new BackupOptions(series, false), List.of(), List.of(), List.of());
@@ -20,15 +25,11 @@ public record TestBackups(Path target) {
 
     public BackupWriter begin(String name, BackupContext history, int keep, String... needed)
             throws IOException {
-        var spec =
-                """
-                {"name": "web", "memoryMiB": 64, "disks": [{"name": "root", "kind": "MIRRORED", "image": "root.qcow2", "format": "qcow2", "sizeMiB": 0}]}
-                """;
         var writer =
                 new BackupWriter(
                         "web",
                         new BackupOrder(
-                                target.resolve(name).toString(), spec, keep, Set.of(needed)),
+                                target.resolve(name).toString(), SPEC, keep, Set.of(needed)),
                         Optional.of(history));
         writer.assignSequence();
         Files.write(

@@ -130,6 +130,7 @@ public final class FakeAdmin
     public Optional<ImageTransfer> transfers = Optional.empty();
     public volatile ServerDesk.StorageTold storage =
             new ServerDesk.StorageTold(false, Optional.empty());
+    public volatile boolean answersAboutStorage = true;
     public final LoadHistory load = new LoadHistory();
     private final Tasks tasks = new Tasks();
 
@@ -885,7 +886,7 @@ public final class FakeAdmin
                             new ServerDesk.Measured(Optional.of(figures(vm)));
                     case ServerDesk.AskLoad(var vm, var day, _) when isAlpha ->
                             new ServerDesk.LoadTold(load.of(vm, day));
-                    case ServerDesk.AskStorage _ -> storage;
+                    case ServerDesk.AskStorage _ when answersAboutStorage -> storage;
                     case ServerDesk.AskClock _ -> new ServerDesk.ClockTold(clockLag);
                     case ServerDesk.AskOutlook _ -> new ServerDesk.OutlookTold(outlook);
                     case ServerDesk.ReadConsole _ when isAlpha ->

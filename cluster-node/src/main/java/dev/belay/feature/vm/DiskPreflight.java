@@ -28,9 +28,25 @@ record DiskPreflight(VmCreation creation) {
                 .ifPresent(why -> {
                     throw conflict(why, "Finish the update first, or stop the VM.");
                 });
+        // Backups run where the copies are. A server that is down must not block a revert.
+        var mustAnswer =
+                creation.reader().vms().stream()
+                        .map(VmState.Present::vm)
+                        .filter(one -> one.spec().name().equals(vm))
+                        .flatMap(one -> one.legs().stream())
+                        .filter(creation.queries().servers().reachable()::contains)
+                        .toList();
         return creation.queries()
                 .storage(vm)
                 .thenApply(answers -> {
+                    for (var server : mustAnswer) {
+                        if (!answers.containsKey(server)) {
+                            throw conflict(
+                                    "Server %s is not responding, and may be backing up '%s'"
+                                            .formatted(server, vm),
+                                    "Try again in a moment.");
+                        }
+                    }
                     if (answers.values().stream().anyMatch(ServerDesk.StorageTold::isSaving)) {
                         throw conflict(
                                 "A backup, snapshot or resize of '%s' is in progress".formatted(vm),

@@ -12,6 +12,7 @@ import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.BooleanSupplier;
@@ -46,6 +47,8 @@ public final class Backup implements GuestLine {
 
     /** Why it was aborted; empty if it was not. */
     private volatile String fault = "";
+
+    private volatile boolean isFinished;
 
     /** Finds the disks, once the target is known to work. */
     public interface Opener {
@@ -108,6 +111,11 @@ public final class Backup implements GuestLine {
         HeldSnapshot.clearAfter(replica, isBegun);
     }
 
+    /** Whether it may still remove older backups, which it does after releasing the disks. */
+    public boolean isActive() {
+        return !isFinished && fault.isEmpty();
+    }
+
     private void abort(String why) {
         fault = why;
         saving.breakOff();
@@ -145,8 +153,13 @@ public final class Backup implements GuestLine {
                         requireWanted();
                         news.percent(COPIED + percent * (100 - COPIED) / 100);
                     });
-            report(writer.prune());
+            var pruned =
+                    isActive() ? writer.prune() : new BackupSeries.Pruned(List.of(), List.of());
+            // Set before the last line, because the client's next request may follow at once.
+            isFinished = true;
+            report(pruned);
         } catch (IOException | RuntimeException e) {
+            isFinished = true;
             source.release();
             log.warn("Backup of {} failed", job.disks().vm(), e);
             news.failed(fault.isEmpty() ? explain(job, e) : fault);

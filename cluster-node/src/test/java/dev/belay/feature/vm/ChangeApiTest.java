@@ -311,6 +311,9 @@ class ChangeApiTest {
         create("");
         node.admin.storage = new ServerDesk.StorageTold(true, Optional.empty());
         assertThat(detail(yaml("PUT", WEB, spec(128, 99)))).contains("in progress");
+        node.admin.answersAboutStorage = false;
+        assertThat(detail(yaml("PUT", WEB, spec(128, 99)))).contains("may be backing up");
+        node.admin.answersAboutStorage = true;
 
         node.admin.storage = new ServerDesk.StorageTold(false, Optional.empty());
         node.admin.obstacles =
