@@ -32,15 +32,19 @@ public final class Pages {
             Runtime sockets and logs.
             """;
 
-    /** Completes the names of VMs, servers and images, which only a running cluster knows. */
+    /**
+     * Completes the names of VMs, snapshots, servers and images, which only a running cluster
+     * knows.
+     */
     static final String NAMES =
             """
 
             _complete_belay_names() {
-              local word=${COMP_WORDS[COMP_CWORD]} group=
+              local word=${COMP_WORDS[COMP_CWORD]} group= list=(list)
               case "$COMP_CWORD ${COMP_WORDS[1]} ${COMP_WORDS[2]}" in
                 "3 vm "create | "3 vm "adopt | "3 vm "import | "3 vm "restore | "3 vm "list | "3 vm "ls) ;;
                 "3 vm "*) group=vm ;;
+                "4 vm "revert) group=vm list=(snapshots -- "${COMP_WORDS[3]}") ;;
                 "4 vm "move | "4 vm "migrate | "2 what-if "* | "2 drill "*) group=server ;;
                 "3 server "add | "3 server "list) ;;
                 "3 server "*) group=server ;;
@@ -50,8 +54,9 @@ public final class Pages {
                 _complete_belay "$@"
                 return
               fi
-              mapfile -t COMPREPLY < <(timeout 5 "${COMP_WORDS[0]}" "$group" list 2>/dev/null |
-                awk -v word="$word" 'isTable && $1 ~ /^[A-Za-z0-9._-]+$/ && substr($1, 1, length(word)) == word { print $1 } $1 == "NAME" { isTable = 1 }')
+              mapfile -t COMPREPLY < <(timeout 5 "${COMP_WORDS[0]}" "$group" "${list[@]}" 2>/dev/null |
+                awk -v word="$word" 'column && $column ~ /^[A-Za-z0-9._-]+$/ && substr($column, 1, length(word)) == word { print $column }
+                  !column { for (k = 1; k <= NF; k++) if ($k == "NAME") column = k }')
             }
             complete -F _complete_belay_names -o default belay
             """;

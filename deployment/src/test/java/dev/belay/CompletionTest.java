@@ -1,0 +1,58 @@
+package dev.belay;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Runs the completion of names in Bash, against a mock of the CLI. */
+@Timeout(120)
+class CompletionTest {
+    private static final String CLI =
+            """
+            #!/bin/sh
+            case "$*" in
+              'vm list') printf '%s\\n' 'NAME LEVEL' 'db RESTART' 'web SYSTEM' 'web: It has no peer.' ;;
+              'server list') printf '%s\\n' 'NAME STATE' 'alpha UP' 'bravo UP' ;;
+              'vm snapshots -- web') printf '%s\\n' 'VM NAME' 'web before' 'web after' 'web b$(id)' ;;
+              *) exit 1 ;;
+            esac
+            """;
+
+    private static final String TAB =
+            """
+            COMP_WORDS=(./belay $1 "$2")
+            COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
+            _complete_belay_names
+            echo "${COMPREPLY[*]}"
+            """;
+
+    @ParameterizedTest
+    @CsvSource({
+        "vm stop, '', db web",
+        "vm revert, w, web",
+        "vm migrate web, b, bravo",
+        "vm revert web, b, before",
+        "vm revert unknown, '', ''"
+    })
+    void tabOffersTheMatchingNames(String command, String typed, String offered, @TempDir Path dir)
+            throws Exception {
+        Files.setPosixFilePermissions(
+                Files.writeString(dir.resolve("belay"), CLI),
+                PosixFilePermissions.fromString("rwx------"));
+        var bash =
+                new ProcessBuilder("bash", "-c", Pages.NAMES + TAB, "bash", command, typed)
+                        .directory(dir.toFile())
+                        .redirectErrorStream(true)
+                        .start();
+
+        assertThat(new String(bash.getInputStream().readAllBytes(), UTF_8).strip())
+                .isEqualTo(offered);
+    }
+}
