@@ -988,6 +988,20 @@ class CliTest {
     }
 
     @Test
+    void aRefusedTerminalIsNotAnnounced() {
+        assertThat(belay("vm terminal unknown")).isEqualTo(1);
+        assertThat(err()).isNotBlank().doesNotContain("Ctrl-]");
+    }
+
+    @Test
+    void aDiskSizeWithoutAUnitIsRefused() {
+        assertThat(belay("vm create db --memory 64M --disk 32 --no-start")).isEqualTo(1);
+        assertThat(err()).contains("--disk 32G");
+        assertThat(belay("vm create db --memory 64M --disk 32G --no-start --json")).isZero();
+        assertThat(out()).contains("\"sizeMiB\":32768");
+    }
+
+    @Test
     void aVmIsCreatedFromFlagsAndEditedWithFamiliarWords() {
         assertThat(belay("vm create db --memory 64M --cpus 2 --network br0:20 --no-start"))
                 .as(this::err)

@@ -16,9 +16,11 @@ final class ConsoleRelay implements WebSocket.Listener {
     private static final int MOST_AT_ONCE = 16 * 1024;
 
     private final OutputStream fromGuest;
+    private final Runnable onConnected;
     private final CompletableFuture<String> over = new CompletableFuture<>();
 
-    private ConsoleRelay(OutputStream fromGuest) {
+    private ConsoleRelay(OutputStream fromGuest, Runnable onConnected) {
+        this.onConnected = onConnected;
         this.fromGuest = fromGuest;
     }
 
@@ -28,9 +30,14 @@ final class ConsoleRelay implements WebSocket.Listener {
      * @param toGuest is read by a thread of its own until it ends, or the guest does
      * @return why it ended, if the guest's side did; otherwise empty
      */
-    static String hold(ApiClient client, String path, InputStream toGuest, OutputStream fromGuest)
+    static String hold(
+            ApiClient client,
+            String path,
+            InputStream toGuest,
+            OutputStream fromGuest,
+            Runnable onConnected)
             throws InterruptedException {
-        var talk = new ConsoleRelay(fromGuest);
+        var talk = new ConsoleRelay(fromGuest, onConnected);
         var socket = client.talk(path, talk);
         Thread.ofVirtual().name("to-guest").start(() -> talk.send(toGuest, socket));
         try {
@@ -75,6 +82,12 @@ final class ConsoleRelay implements WebSocket.Listener {
     public @Nullable CompletionStage<?> onClose(WebSocket socket, int status, String reason) {
         over.complete("The VM's server closed the connection.");
         return null;
+    }
+
+    @Override
+    public void onOpen(WebSocket socket) {
+        onConnected.run();
+        socket.request(1);
     }
 
     @Override

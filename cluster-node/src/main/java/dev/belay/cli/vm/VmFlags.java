@@ -1,6 +1,7 @@
 package dev.belay.cli.vm;
 
 import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.client.CliException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -26,7 +27,7 @@ final class VmFlags {
             names = "--disk",
             paramLabel = "<size>",
             description =
-                    "Without a file: size of the mirrored disk. Default: that of the image, or 20G")
+                    "Without a file: size of the mirrored disk, such as 32G. Default: that of the image, or 20G")
     private Optional<String> disk = Optional.empty();
 
     @Option(
@@ -72,6 +73,12 @@ final class VmFlags {
     }
 
     ApiClient.Content specification(String name) {
+        // Proxmox and virt-install read a bare number as GiB, but a specification reads it as MiB.
+        if (disk.filter(size -> size.strip().matches("[0-9]+")).isPresent()) {
+            throw new CliException(
+                    "The disk size needs a unit. Nothing was changed.",
+                    "For example: --disk %sG".formatted(disk.orElseThrow().strip()));
+        }
         var spec =
                 ApiClient.MAPPER
                         .createObjectNode()

@@ -45,7 +45,8 @@ final class VmScreenCommand extends VmSubcommand {
                     session.client(),
                     path,
                     new ByteArrayInputStream(new byte[0]),
-                    OutputStream.nullOutputStream());
+                    OutputStream.nullOutputStream(),
+                    () -> {});
             try (var viewers = listen()) {
                 session.println(
                         "VNC for VM %s listening on 127.0.0.1:%d (press Ctrl-C to stop)."
@@ -72,7 +73,11 @@ final class VmScreenCommand extends VmSubcommand {
     private static void show(Session session, String path, Socket viewer) {
         try (viewer) {
             ConsoleRelay.hold(
-                    session.client(), path, viewer.getInputStream(), viewer.getOutputStream());
+                    session.client(),
+                    path,
+                    viewer.getInputStream(),
+                    viewer.getOutputStream(),
+                    () -> {});
         } catch (IOException | CliException e) {
             session.report("VNC connection failed: " + e.getMessage());
         } catch (InterruptedException e) {

@@ -28,9 +28,14 @@ final class VmTerminalCommand extends VmSubcommand {
     @Override
     public Integer call() {
         return run(session -> {
-            session.report(
-                    "Attaching to the serial console of %s. Press Ctrl-] to detach."
-                            .formatted(name));
+            // A terminal in raw mode needs the carriage return.
+            Runnable announce =
+                    () ->
+                            session.err()
+                                    .printf(
+                                            "Attached to the serial console of %s. Press Ctrl-] to detach.\r%n",
+                                            name)
+                                    .flush();
             var before = terminal("-g").strip();
             if (!before.isEmpty()) {
                 terminal("raw", "-echo");
@@ -42,7 +47,8 @@ final class VmTerminalCommand extends VmSubcommand {
                                 session.client(),
                                 ApiPaths.vm(name) + "/console/stream",
                                 new Typed(System.in),
-                                System.out);
+                                System.out,
+                                announce);
             } finally {
                 if (!before.isEmpty()) {
                     terminal(before);
