@@ -157,6 +157,7 @@ final class ChaosRun {
                         }
                     }
                 }
+                rounds.settle();
                 faults = rounds.faults();
                 clients.forEach(Talk::close);
                 if (!patience.isOver()) {

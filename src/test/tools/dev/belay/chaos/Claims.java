@@ -84,6 +84,11 @@ final class Claims implements AutoCloseable {
         }
     }
 
+    /** Makes {@link #areFull} depend on later answers only. */
+    void forget() {
+        last.clear();
+    }
+
     boolean says(String vm, List<String> states) {
         var said = last.get(vm);
         return said != null && states.contains(said.state());

@@ -65,6 +65,12 @@ final class Rounds {
         return rest();
     }
 
+    /** Waits for protection again: a short fault can end before the status reflects it. */
+    void settle() {
+        claims.forget();
+        patience.await(MOST_REST, () -> claims.areFull(LASTS));
+    }
+
     private void run(Step step, long begun) {
         var vm = vms.get(step.vm());
         patience.sleep(step.after().minusNanos(System.nanoTime() - begun));
