@@ -48,6 +48,7 @@ public final class Backup implements GuestLine {
     /** Why it was aborted; empty if it was not. */
     private volatile String fault = "";
 
+    private volatile boolean isPruning;
     private volatile boolean isFinished;
 
     /** Finds the disks, once the target is known to work. */
@@ -113,7 +114,7 @@ public final class Backup implements GuestLine {
 
     /** Whether it may still remove older backups, which it does after releasing the disks. */
     public boolean isActive() {
-        return !isFinished && fault.isEmpty();
+        return !isFinished && (fault.isEmpty() || isPruning);
     }
 
     private void abort(String why) {
@@ -153,8 +154,12 @@ public final class Backup implements GuestLine {
                         requireWanted();
                         news.percent(COPIED + percent * (100 - COPIED) / 100);
                     });
+            // Retention cannot be canceled once it has begun.
+            isPruning = true;
             var pruned =
-                    isActive() ? writer.prune() : new BackupSeries.Pruned(List.of(), List.of());
+                    fault.isEmpty()
+                            ? writer.prune()
+                            : new BackupSeries.Pruned(List.of(), List.of());
             // Set before the last line, because the client's next request may follow at once.
             isFinished = true;
             report(pruned);
