@@ -152,6 +152,11 @@ class SnapshotTest {
         assertThat(lab.disks(cluster.server("twin")).resolve("legs/twin/root.raw"))
                 .hasBinaryContent(bytes);
 
+        belay("vm clone data older --from %s", full.getFileName());
+        belay("vm start older --wait");
+        assertThat(lab.disks(cluster.server("older")).resolve("legs/older/root.raw"))
+                .hasSameBinaryContentAs(image);
+
         var away = Files.move(full, folder.resolve("away"));
         var refusal =
                 Api.call(lab, "POST", "/api/v1/vms/data/revert?to=" + increment.getFileName(), "");

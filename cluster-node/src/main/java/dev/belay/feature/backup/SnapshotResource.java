@@ -29,7 +29,9 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -203,6 +205,13 @@ record SnapshotResource(ApiContext api, BackupResource backups, BackupCatalog ca
                                                                         new ServerName(
                                                                                 saved.server()),
                                                                         saved.folder()))));
+        // A backup that began during verification could prune the source, unless that is a new
+        // snapshot.
+        Supplier<CompletionStage<?>> stillIdle =
+                () ->
+                        query.text("from").isPresent()
+                                ? restorer.requireIdle(vm)
+                                : CompletableFuture.completedFuture(vm);
         return source.thenApply(lines ->
                 api.tasks()
                         .answer(
@@ -211,13 +220,21 @@ record SnapshotResource(ApiContext api, BackupResource backups, BackupCatalog ca
                                 Optional.of(vm),
                                 Tasks.then(
                                         lines,
-                                        verified -> {
-                                            var spec =
-                                                    fields(verified)
-                                                            .withObjectProperty("specification");
-                                            BackupDirectory.rename(spec, copy.value(), false);
-                                            return restorer.create(spec).thenApply(_ -> done(copy));
-                                        })));
+                                        verified ->
+                                                stillIdle
+                                                        .get()
+                                                        .thenCompose(_ ->
+                                                                create(
+                                                                        restorer,
+                                                                        copy,
+                                                                        fields(verified))))));
+    }
+
+    private CompletionStage<Source<ByteString, ?>> create(
+            VmRestorer restorer, VmName copy, JsonNode verified) {
+        var spec = verified.withObjectProperty("specification");
+        BackupDirectory.rename(spec, copy.value(), false);
+        return restorer.create(spec).thenApply(_ -> done(copy));
     }
 
     private CompletionStage<Source<ByteString, ?>> verify(VmName vm, String name) {
