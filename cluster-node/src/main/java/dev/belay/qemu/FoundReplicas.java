@@ -86,7 +86,7 @@ final class FoundReplicas {
         unattached = all.stream().flatMap(files -> FoundLeashes.of(files).stream()).toList();
         try {
             unattached.stream().map(FoundLeashes::incarnation).distinct().forEach(extendAgain);
-            log.info("found the watchdogs of {} instances", unattached.size());
+            log.info("instances to reattach: {}", unattached.size());
             return adopt(all);
         } finally {
             unattached = List.of();

@@ -9,6 +9,10 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.os.BootClock;
+import dev.belay.os.Waiting;
+import dev.belay.qemu.QemuHypervisor;
+import dev.belay.qemu.host.TestSettings;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -18,6 +22,7 @@ import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -43,10 +48,33 @@ class FoundLeashesTest {
             found.extend(new Incarnation(5), 2000);
             found.extend(RIGHT.incarnation(), 1000);
 
-            try (var commands =
-                    new BufferedReader(Channels.newReader(watchdog.accept(), US_ASCII))) {
-                assertThat(commands.readLine()).isEqualTo("extend 1000");
-            }
+            assertThat(firstCommand(watchdog)).isEqualTo("extend 1000");
+        }
+    }
+
+    /** The manifest names no process, so reattaching cannot be what sends the grant. */
+    @Test
+    void aRestartedNodeSendsItsGrantBeforeReattaching(@TempDir Path dir) throws IOException {
+        var settings = TestSettings.in(dir).build();
+        var files = ReplicaFiles.of(settings.runDir(), RIGHT.vm(), RIGHT.epoch());
+        Files.createDirectories(files.dir());
+        starting().toRunning().write(files.manifest());
+        long deadline = BootClock.nanos() + TimeUnit.HOURS.toNanos(1);
+        try (var hypervisor = new QemuHypervisor(settings);
+                var watchdog = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
+            watchdog.bind(UnixDomainSocketAddress.of(files.leashSocket(ReplicaFiles.Role.STORAGE)));
+            var replicas = hypervisor.ports().replicas();
+
+            replicas.extend(RIGHT.incarnation(), deadline);
+            Waiting.reply(replicas.adopt());
+
+            assertThat(firstCommand(watchdog)).isEqualTo("extend " + deadline);
+        }
+    }
+
+    private static String firstCommand(ServerSocketChannel watchdog) throws IOException {
+        try (var commands = new BufferedReader(Channels.newReader(watchdog.accept(), US_ASCII))) {
+            return commands.readLine();
         }
     }
 
