@@ -225,12 +225,7 @@ class ConsoleLabTest {
 
     @Test
     void withManyTabsOpenAHungGuestIsShownAndCanBePoweredOff() throws IOException {
-        var spec =
-                """
-                {"name": "hung", "memoryMiB": 64, "disks": [{"name": "root", "kind": "mirrored", "image": "%s"}]}
-                """
-                        .formatted(shouter());
-        assertThat(Api.call(LAB.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
+        createShouter("hung");
         open(WITNESS, "#/vm/hung");
         browser.value(
                 "(window.tabs = Array.from({length: 7}, () => window.open(location.href, '', 'popup'))).length");
@@ -242,6 +237,41 @@ class ConsoleLabTest {
         browser.order("Power off");
         browser.awaitTrue(
                 "tabs.every((tab) => tab.document.body.innerText.includes('hung is stopped'))");
+    }
+
+    @Test
+    void theCommandLineAttachesToTheSerialConsoleAndDetaches() throws IOException {
+        createShouter("serial");
+        open(WITNESS, "#/vm/serial");
+        browser.awaitText("h1", "serial is protected");
+        var output = folder.resolve("terminal.log");
+        var terminal =
+                Script.builder("../../belay", "vm", "terminal", "serial", "--lab", LAB.lab().name())
+                        .redirectOutput(output.toFile())
+                        .start();
+        try (var keys = terminal.outputWriter()) {
+            // The firmware discards input while it boots.
+            await().atMost(Cluster.PATIENCE)
+                    .pollInterval(Duration.ofSeconds(1))
+                    .untilAsserted(() -> {
+                        keys.append("hello").flush();
+                        assertThat(output).content().containsSubsequence("Attached to", "HELLO");
+                    });
+            keys.append((char) 0x1d).flush(); // Ctrl-]
+            assertThat(terminal.onExit()).succeedsWithin(Cluster.PATIENCE);
+            assertThat(terminal.exitValue()).isZero();
+        } finally {
+            terminal.destroyForcibly();
+        }
+    }
+
+    private void createShouter(String name) throws IOException {
+        var spec =
+                """
+                {"name": "%s", "memoryMiB": 64, "disks": [{"name": "root", "kind": "mirrored", "image": "%s"}]}
+                """
+                        .formatted(name, shouter());
+        assertThat(Api.call(LAB.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
     }
 
     private void open(String node, String page) {

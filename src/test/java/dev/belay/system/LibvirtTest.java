@@ -5,10 +5,12 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.programs.LibvirtServer;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
 
 /** VMs from {@code virt-install}, protected in Debian's libvirt. */
 @Tag("libvirt")
@@ -144,6 +146,41 @@ class LibvirtTest {
         }
         vm.awaitProtected();
         cluster.delete("app");
+    }
+
+    @Test
+    void theConsoleOffersOnlyWhatAnAdoptedVmSupports(@TempDir Path directory) throws IOException {
+        var vm = AdoptedVm.install(cluster, "mail", IMAGES, "");
+        vm.belay("alpha", "adopt --mirror");
+        try (var browser = new Browser(directory)) {
+            browser.open(LAB.lab().api("witness").resolve("/#/vm/mail"));
+            browser.awaitText("#devices", "belay vm change mail --from-libvirt");
+            assertThat(browser.text("main")).doesNotContain("Serial console", "Add disk");
+            browser.click("Edit…");
+            browser.awaitText("dialog", "Memory and CPUs are set in libvirt.");
+            browser.fill("description", "Mail server");
+            browser.photograph("adopted-edit");
+            browser.click("Save");
+            browser.awaitText("dl", "Mail server", "virt-manager");
+
+            browser.order("Start");
+            browser.awaitText("h1", "mail is protected");
+            browser.photograph("adopted");
+            browser.click("Change protection level…");
+            browser.awaitText("dialog", "restart:", "component:");
+            assertThat(browser.text("dialog")).doesNotContain("system:");
+            browser.click("Cancel");
+
+            browser.order("Power off");
+            browser.awaitText("h1", "mail is stopped");
+            browser.click("Delete…");
+            browser.awaitText("dialog", "belay vm release mail");
+            browser.photograph("adopted-delete");
+            browser.click("Delete");
+            browser.awaitText("h1", "mail not found");
+            assertThat(browser.thrown()).isEmpty();
+        }
+        await().atMost(Cluster.PATIENCE).until(() -> !alpha.attempt("virsh domstate mail").ok());
     }
 
     @Test

@@ -36,16 +36,20 @@ final class Script {
         assertThat(writer.onExit().join().exitValue()).isZero();
     }
 
+    static ProcessBuilder builder(String... command) {
+        var program = new ProcessBuilder(command).redirectErrorStream(true);
+        // The jars are there, and Maven is at work on them.
+        program.environment().put("BELAY_BUILT", "yes");
+        return program;
+    }
+
     /**
      * Shows what it prints while it runs; fails when it does.
      *
      * @return what it printed, errors among it
      */
     static String run(String... command) throws IOException {
-        var program = new ProcessBuilder(command).redirectErrorStream(true);
-        // The jars are there, and Maven is at work on them.
-        program.environment().put("BELAY_BUILT", "yes");
-        var process = program.start();
+        var process = builder(command).start();
         List<String> lines = new ArrayList<>();
         try (var output = process.inputReader()) {
             for (var line = output.readLine(); line != null; line = output.readLine()) {
