@@ -50,9 +50,10 @@ for tap in ${TAPS:-}; do
   nics+=(-nic "tap,ifname=$tap,script=no,downscript=no,model=virtio-net-pci,mac=02:$(md5sum <<<"$tap" | sed -E 's/(..)/\1:/g' | cut -c 1-14)")
 done
 # Xen crashes on the emulated EPYC CPUs. Nehalem has no virtualization, so guests are paravirtual.
+# Coarse timers and no preemption save context switches, each of which flushes the emulator's TLB.
 exec setpriv --pdeathsig KILL "$BELAY_QEMU" -accel tcg -cpu Nehalem -m 4096 -nodefaults -display none -no-reboot -serial stdio \
   -kernel "$BELAY_XEN/xen" -append "com1=115200,8n1 console=com1 loglvl=warning dom0_mem=1536M,max:1536M xpti=no spec-ctrl=no pv-l1tf=no bootscrub=no" \
-  -initrd "$BELAY_XEN/vmlinux console=hvc0 quiet mitigations=off cryptomgr.notests script=$script,$BELAY_XEN/dom0.initrd" \
+  -initrd "$BELAY_XEN/vmlinux console=hvc0 quiet mitigations=off cryptomgr.notests highres=off preempt=none script=$script,$BELAY_XEN/dom0.initrd" \
   -drive "file=$BELAY_XEN/disk,format=raw,if=virtio,snapshot=on" "${nics[@]}" \
   -virtfs local,path=/,mount_tag=host,security_model=none,readonly=on,multidevs=remap \
   -virtfs "local,path=$shared,mount_tag=shared,security_model=none" </dev/null

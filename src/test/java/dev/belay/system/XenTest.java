@@ -37,7 +37,7 @@ class XenTest {
 
     /**
      * A JVM is about fifty times slower in an emulated dom0, so it does not vote and gets long
-     * timeouts.
+     * timeouts. Periodic messages are rare, because they would otherwise queue up without bound.
      */
     private static final String CONFIG =
             """
@@ -68,13 +68,13 @@ class XenTest {
             }
             pekko.cluster {
               scheduler.tick-duration = 100ms
-              sharding.distributed-data.gossip-interval = 10s
-              sharding { retry-interval = 2s, waiting-for-state-timeout = 20s, updating-state-timeout = 20s, rebalance-interval = 1m }
-              failure-detector { heartbeat-interval = 2s, acceptable-heartbeat-pause = 20s, expected-response-after = 20s }
+              sharding.distributed-data.gossip-interval = 30s
+              sharding { retry-interval = 5s, waiting-for-state-timeout = 20s, updating-state-timeout = 20s, rebalance-interval = 1m }
+              failure-detector { heartbeat-interval = 5s, acceptable-heartbeat-pause = 20s, expected-response-after = 20s }
               split-brain-resolver.stable-after = 10m
-              gossip-interval = 2s
-              leader-actions-interval = 2s
-              unreachable-nodes-reaper-interval = 2s
+              gossip-interval = 6s
+              leader-actions-interval = 4s
+              unreachable-nodes-reaper-interval = 4s
               seed-node-timeout = 5s
               retry-unsuccessful-join-after = 20s
             }
@@ -207,7 +207,9 @@ class XenTest {
                 "$BELAY_QEMU" --version # loads it into the page cache
                 # Cached machine code would be for this machine's CPU.
                 export JAVA_TOOL_OPTIONS='-XX:+UnlockDiagnosticVMOptions -XX:-AOTAdapterCaching'
-                while :; do %s; done
+                # Context switches and garbage collections are expensive here.
+                export _JAVA_OPTIONS='-Xms160m -Xmn64m'
+                while :; do chrt --batch 0 %s; done
                 """
                         .formatted(number, node, shared, program);
         var builder =
