@@ -26,8 +26,8 @@
   </modules>
 
   <properties>
-    <!-- The next release. A package of what comes before it is called 0.3.0~snapshot with its time. -->
-    <revision>0.3.0-SNAPSHOT</revision>
+    <!-- The next release. A package of what comes before it is called 0.4.0~snapshot with its time. -->
+    <revision>0.4.0-SNAPSHOT</revision>
     <!-- What looks for mistakes while compiling. -Dbelay.checks=-Xlint:none leaves it out, for a quick try. -->
     <belay.checks>-Xplugin:ErrorProne ${belay.warnings} -XepExcludedPaths:.*/generated-sources/.* -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -Xep:NullAway:ERROR -Xep:MissingCasesInEnumSwitch:ERROR -Xep:StatementSwitchToExpressionSwitch:OFF</belay.checks>
     <!-- -XepDisableAllWarnings leaves out the checks of Error Prone that cannot fail the build, and a third of its time. -->

@@ -10,7 +10,7 @@ public final class ClusterVersion {
     public static final int FIRST = 1;
 
     /** The newest version that this build speaks. */
-    public static final int NEWEST = 3;
+    public static final int NEWEST = 4;
 
     /** The newest version of the last release, beside which this build works. */
     public static final int OLDEST = NEWEST - 1;
