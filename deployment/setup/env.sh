@@ -11,6 +11,7 @@
 #   need_tunnel  BELAY_WIREGUARD_GO
 #   need_libvirt BELAY_LIBVIRT, BELAY_LIBVIRT_OLDEST
 #   need_xen     BELAY_XEN
+#   need_release BELAY_RELEASE
 
 belay_deployment=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)
 
@@ -84,6 +85,11 @@ need_libvirt() {
   [ -n "${BELAY_LIBVIRT:-}" ] || BELAY_LIBVIRT=$("$belay_deployment/guest/libvirt.sh") || exit
   [ -n "${BELAY_LIBVIRT_OLDEST:-}" ] || BELAY_LIBVIRT_OLDEST=$("$belay_deployment/guest/libvirt.sh" bookworm) || exit
   export BELAY_LIBVIRT BELAY_LIBVIRT_OLDEST
+}
+
+need_release() {
+  [ -n "${BELAY_RELEASE:-}" ] || BELAY_RELEASE=$("$belay_deployment/setup/release.sh") || exit
+  export BELAY_RELEASE
 }
 
 need_xen() {

@@ -34,9 +34,8 @@ class PackageTest {
                 packages.toString());
         Script.run(SCRIPT, "make", ROOT.toString());
         Script.run(
-                "resources/released-package.sh",
-                "releases/last",
-                packages.resolve("stage").toString(),
+                "sh", "-c",
+                "cp \"$(../../deployment/setup/release.sh --packaged)\"/packages/*.deb \"$0\"",
                 ROOT.resolve("root/released.deb").toString());
         try (var made = Files.newDirectoryStream(packages, "*.deb")) {
             for (var file : made) {
@@ -158,16 +157,16 @@ class PackageTest {
                         belay update
                         runs | grep -F "run/$(cat /usr/lib/belay/dist/version)/"
                         belay update --back
-                        runs | grep run/0.2.0
+                        runs | grep run/0.3.0
                         belay update
                         belay vm show first | grep 'state  *Running'
                         [ "$(grep -lsx leash /proc/[0-9]*/comm)" = "$leash" ]
                         """);
 
         assertThat(shown)
-                .contains("0.2.0", "all VMs are still running")
-                .containsPattern("alpha .* 0.3.0; its VM kept running")
-                .containsPattern("alpha .* 0.2.0; its VM kept running");
+                .contains("0.3.0", "all VMs are still running")
+                .containsPattern("alpha .* 0.4.0; its VM kept running")
+                .containsPattern("alpha .* 0.3.0; its VM kept running");
     }
 
     /** Hints name pages of the manual, and these name the reference of all settings. */

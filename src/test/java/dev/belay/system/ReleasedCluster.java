@@ -1,5 +1,8 @@
 package dev.belay.system;
 
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Callable;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -131,7 +134,7 @@ abstract class ReleasedCluster {
             for (var link : links) {
                 Files.delete(link);
                 var folder = String.valueOf(link.getParent());
-                run("rmdir", "--parents", "--ignore-fail-on-non-empty", folder);
+                run("rmdir", "--ignore-fail-on-non-empty", folder);
             }
         }
 
@@ -145,6 +148,15 @@ abstract class ReleasedCluster {
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
+        }
+
+        /** Returns the recorded line count and SHA-256 of a VM's disk, or of "VM/snapshot". */
+        String checksum(String name) throws IOException {
+            return Files.readAllLines(folder.resolve("disks.txt")).stream()
+                    .filter(line -> line.startsWith(name + " "))
+                    .findFirst()
+                    .orElseThrow()
+                    .substring(name.length() + 1);
         }
 
         /** The VMs whose lines on disk were counted, and what was counted. */
@@ -251,7 +263,7 @@ abstract class ReleasedCluster {
     void awaitLines(String vm, String recorded) {
         awaitThat(() -> {
             var address = cluster.vm(vm).path("address").asText();
-            assertThat(askNextDoor(address)).as(vm).contains(recorded);
+            assertThat(onGuestNetwork(() -> ask(address))).as(vm).contains(recorded);
         });
     }
 
@@ -297,14 +309,14 @@ abstract class ReleasedCluster {
         }
     }
 
-    private Optional<String> askNextDoor(String address) {
-        var answer = new CompletableFuture<Optional<String>>();
-        Thread.ofPlatform()
-                .start(() -> {
-                    Namespace.enter(cluster.lab().namespace(NEIGHBOUR));
-                    answer.complete(ask(address));
-                });
-        return answer.join();
+    /** Runs the task in a network namespace that reaches the guests' recorded addresses. */
+    <T> T onGuestNetwork(Callable<T> task) throws ExecutionException, InterruptedException {
+        var result = new FutureTask<>(() -> {
+            Namespace.enter(cluster.lab().namespace(NEIGHBOUR));
+            return task.call();
+        });
+        Thread.ofPlatform().start(result);
+        return result.get();
     }
 
     private static Optional<String> ask(String address) {

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("update")
 class RollingUpdateTest {
-    private static final Path RELEASED = Path.of("releases/last/jars").toAbsolutePath();
+    private static final Path RELEASED = Path.of(System.getenv("BELAY_RELEASE"), "target/lib");
     private static final Path PROGRAM = Path.of("resources/either.sh").toAbsolutePath();
     private static final Path PRESENT = Path.of("../../target/lib").toAbsolutePath().normalize();
     private static final String WITNESS = "witness";
@@ -63,7 +63,7 @@ class RollingUpdateTest {
         update(first);
         assertThat(web.lines()).as("the VM has run on").isEqualTo(1);
         assertThat(releases())
-                .containsEntry(second, "0.2.0-SNAPSHOT [1,2]")
+                .containsEntry(second, "0.3.0-SNAPSHOT [2,3]")
                 .containsEntry(WITNESS, present());
         var refused = call(first, "POST", "/api/v1/cluster/version/finish");
         assertThat(refused.status()).isEqualTo(409);
@@ -81,7 +81,7 @@ class RollingUpdateTest {
                 .ignoreExceptions()
                 .until(() -> cluster.vm("late").path("protection").asText().equals("PROTECTED"));
 
-        backUpWithoutPruning(first, backups);
+        backUpThroughBothBuilds(backups);
 
         // The old build takes over from the new one, and the new one from the old.
         failOver("web", web);
@@ -113,22 +113,15 @@ class RollingUpdateTest {
         refusesTheOldBuild(second);
     }
 
-    /** A 0.2.0 server would remove backups by name, so an updated node asks it to keep all. */
-    private void backUpWithoutPruning(String updatedNode, Path backups) throws IOException {
+    /** Each build prunes the backup that the other one requested, and nothing else. */
+    private void backUpThroughBothBuilds(Path backups) throws IOException {
         var foreign = Files.createDirectory(backups.resolve("late-20200101-000000"));
         Files.writeString(foreign.resolve("vm.json"), "{}");
 
-        var output =
-                Script.run(
-                        "../../belay",
-                        "vm",
-                        "backup",
-                        "late",
-                        "--keep=1",
-                        "--to=" + backups,
-                        "--api=" + LAB.lab().api(updatedNode));
+        for (var server : LAB.lab().servers()) {
+            Script.run("../../belay", "vm", "backup", "late", "--keep=1", "--to=" + backups, "--api=" + LAB.lab().api(server));
+        }
 
-        assertThat(output).contains("until all nodes are updated");
         assertThat(foreign).isNotEmptyDirectory();
         assertThat(backups.toFile().list()).hasSize(2);
     }
@@ -162,7 +155,7 @@ class RollingUpdateTest {
         await().atMost(Cluster.PATIENCE)
                 .untilAsserted(() ->
                         assertThat(LAB.lab().lastLogLines(node, 20))
-                                .anyMatch(line -> line.contains("This cluster needs Belay")));
+                                .anyMatch(line -> line.contains("This cluster requires Belay")));
         Files.writeString(updated(node), "");
         LAB.lab().awaitReady(node, Cluster.PATIENCE);
     }

@@ -17,7 +17,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** What 0.2.0 stored: format 3, and a backup. */
 @Tag("update")
-@Tag("smoke")
 class ThirdReleaseDataTest extends ReleasedCluster {
     private static final Stored STORED = new Stored("0.2.0");
     private static final Instant POWER_IS_BACK = Instant.parse("2026-12-26T16:40:00Z");

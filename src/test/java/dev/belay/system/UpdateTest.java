@@ -24,8 +24,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("update")
 class UpdateTest {
-    private static final String RELEASED = "releases/last/jars";
-
     @TempDir static Path folder;
 
     @RegisterExtension
@@ -40,7 +38,6 @@ class UpdateTest {
                     "JAVA_HOME=" + System.getProperty("java.home"),
                     "resources/installations.sh",
                     folder.toString(),
-                    RELEASED,
                     "alpha",
                     "bravo",
                     "witness");
@@ -79,9 +76,9 @@ class UpdateTest {
             }
         }
 
-        assertThat(told.get(0)).contains("alpha restarted with 0.3.0", "1 of 3 nodes");
-        assertThat(told.get(2)).contains("All nodes have 0.3.0", "final in ten minutes");
-        assertThat(told.get(5)).contains("witness restarted with 0.2.0");
+        assertThat(told.get(0)).contains("alpha restarted with 0.4.0", "1 of 3 nodes");
+        assertThat(told.get(2)).contains("All nodes have 0.4.0", "final in ten minutes");
+        assertThat(told.get(5)).contains("witness restarted with 0.3.0");
         assertThat(String.join("", told)).contains("system is back in sync");
         guests.forEach((level, guest) ->
                 assertThat(guest.bootId()).as("boot of %s", level).isEqualTo(boots.get(level)));

@@ -19,7 +19,6 @@ import java.util.Map;
  * other.
  */
 final class Installations implements AutoCloseable {
-    private static final String RELEASED = "src/test/releases/last/jars";
     private static final String SCRIPT = "src/test/resources/installations.sh";
 
     /** For so many seconds the command waits until all VMs have their cover back. */
@@ -41,8 +40,7 @@ final class Installations implements AutoCloseable {
                                     "env",
                                     "JAVA_HOME=" + System.getProperty("java.home"),
                                     checkout.resolve(SCRIPT).toString(),
-                                    made.folder.toString(),
-                                    checkout.resolve(RELEASED).toString()));
+                                    made.folder.toString()));
             words.addAll(nodes);
             run(words);
             return made;

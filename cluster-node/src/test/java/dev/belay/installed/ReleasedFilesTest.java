@@ -1,5 +1,8 @@
 package dev.belay.installed;
 
+import java.net.URLClassLoader;
+import java.net.URL;
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -13,7 +16,6 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
-import dev.belay.persistence.kryo.testing.ReleasedBuild;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.pair.PairState;
 import dev.belay.qemu.replica.Manifest;
@@ -37,14 +39,30 @@ import org.junit.jupiter.params.provider.ValueSource;
  * A node may go back to the last release while its VMs run. Then that release's own classes, which
  * are at work here, have to understand the settings and the files about those VMs.
  */
+@Tag("update")
 class ReleasedFilesTest {
+    private static Path releasedJars() {
+        return Path.of(System.getenv("BELAY_RELEASE"), "target/lib");
+    }
+
+    /** Loads the last release with its own libraries, so it shares only the JDK with this build. */
+    private static URLClassLoader lastRelease() throws IOException {
+        var urls = new ArrayList<URL>();
+        try (var jars = Files.newDirectoryStream(releasedJars())) {
+            for (var jar : jars) {
+                urls.add(jar.toUri().toURL());
+            }
+        }
+        return new URLClassLoader(urls.toArray(URL[]::new), ClassLoader.getPlatformClassLoader());
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"package/belay.conf.example", "docker/belay.conf"})
     void theSettingsThatBelayBringsAreKnownToTheLastRelease(String file) throws IOException {
         var configuration = Path.of("../deployment", file);
 
         assertThat(configuration).exists();
-        assertThat(NewSettings.in(configuration, ReleasedBuild.JARS)).isEmpty();
+        assertThat(NewSettings.in(configuration, releasedJars())).isEmpty();
     }
 
     @Test
@@ -53,7 +71,6 @@ class ReleasedFilesTest {
                 Files.writeString(
                         folder.resolve("belay.conf"),
                         "belay { lease.duration = 4s, alerts.command = logger, uplinks.br0 = eno2 }");
-        // The last release has all of today's settings, so the older one is made up.
         try (var jar = new ZipOutputStream(Files.newOutputStream(folder.resolve("older.jar")))) {
             jar.putNextEntry(new ZipEntry("belay-defaults.conf"));
             jar.write("belay { lease.duration = 3s, uplinks {} }".getBytes(StandardCharsets.UTF_8));
@@ -73,11 +90,8 @@ class ReleasedFilesTest {
                 PairState.Stage.class
             })
     void theFilesAboutAVmHaveNothingThatTheLastReleaseLacks(Class<?> type) throws Exception {
-        try (var released = ReleasedBuild.last()) {
-            var own = new ArrayList<>(parts(type));
-            // Only a VM with a TPM has this, and none exists until going back is impossible.
-            own.removeIf(part -> type == Manifest.class && part.equals("tpm"));
-            assertThat(own).isEqualTo(parts(released.loadClass(type.getName())));
+        try (var released = lastRelease()) {
+            assertThat(parts(type)).isEqualTo(parts(released.loadClass(type.getName())));
         }
     }
 
@@ -105,19 +119,13 @@ class ReleasedFilesTest {
         var right = new RunRight(vm, new Epoch(2), new ServerName("alpha"), new Incarnation(1));
         var manifest = Manifest.starting(right, spec, List.of("bly0.0"), List.of()).toRunning();
 
-        try (var released = ReleasedBuild.last()) {
-            var json =
-                    (ObjectMapper)
-                            released.loadClass(StoredJson.class.getName())
-                                    .getField("MAPPER")
-                                    .get(null);
-            JsonNode understood =
-                    json.valueToTree(
-                            json.readValue(
-                                    StoredJson.MAPPER.writeValueAsString(manifest),
-                                    released.loadClass(Manifest.class.getName())));
+        try (var released = lastRelease()) {
+            var mapper = released.loadClass(StoredJson.class.getName()).getField("MAPPER").get(null);
+            var read = mapper.getClass().getMethod("readValue", String.class, Class.class)
+                    .invoke(mapper, StoredJson.MAPPER.writeValueAsString(manifest), released.loadClass(Manifest.class.getName()));
+            var written = (String) mapper.getClass().getMethod("writeValueAsString", Object.class).invoke(mapper, read);
 
-            assertThat(StoredJson.MAPPER.treeToValue(understood, Manifest.class))
+            assertThat(StoredJson.MAPPER.readValue(written, Manifest.class))
                     .isEqualTo(manifest);
         }
     }

@@ -1,5 +1,6 @@
 package dev.belay.persistence.kryo;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
@@ -34,6 +35,7 @@ import org.junit.jupiter.api.Test;
  * this build stores and sends until the cluster has the next version; and this build understands
  * them.
  */
+@Tag("update")
 class ReleasedNodesTest {
     private static final List<String> TYPES =
             List.of(

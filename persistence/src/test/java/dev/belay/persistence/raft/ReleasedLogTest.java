@@ -1,5 +1,7 @@
 package dev.belay.persistence.raft;
 
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
@@ -33,6 +35,12 @@ class ReleasedLogTest {
 
     @TempDir Path folder;
 
+    @Test
+    void theLogOfTheLastReleaseIsRead() throws Exception {
+        everyCommandIsAppliedAndEveryEventIsRead("0.3.0");
+    }
+
+    @Tag("update")
     @ParameterizedTest
     @ValueSource(strings = {"126c844", "0.1.0", "0.2.0"})
     void everyCommandIsAppliedAndEveryEventIsRead(String release) throws Exception {

@@ -1,5 +1,6 @@
 package dev.belay.persistence.raft;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.cluster.ClusterVersion;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Voters of the release before this one, whose own classes are at work here, work with those of
  * this build until the cluster has the next version.
  */
+@Tag("update")
 class ReleasedVotersTest {
     private static final String RAFT = "dev.belay.persistence.raft.";
     private static final int VALUES = 2000;

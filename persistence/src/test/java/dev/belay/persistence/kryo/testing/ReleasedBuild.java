@@ -1,5 +1,6 @@
 package dev.belay.persistence.kryo.testing;
 
+import java.util.Objects;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URL;
@@ -12,16 +13,14 @@ import java.nio.file.Path;
  * what this build has.
  */
 public final class ReleasedBuild extends URLClassLoader {
-    /** The directory with the jars of the last release. */
-    public static final Path JARS = Path.of("../src/test/releases/last/jars").toAbsolutePath();
-
     private ReleasedBuild(URL... jars) {
         super("released", jars, ReleasedBuild.class.getClassLoader());
     }
 
     public static ReleasedBuild last() {
-        try (var files = Files.list(JARS)) {
-            return new ReleasedBuild(files.map(ReleasedBuild::url).toArray(URL[]::new));
+        var checkout = Objects.requireNonNull(System.getenv("BELAY_RELEASE"), "Run this test with ./belay test");
+        try (var files = Files.list(Path.of(checkout, "target/lib"))) {
+            return new ReleasedBuild(files.filter(jar -> jar.toFile().getName().startsWith("belay-")).map(ReleasedBuild::url).toArray(URL[]::new));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
