@@ -15,6 +15,7 @@ final class EndpointSettings {
     private static final String ADDRESS = "belay.http.address";
     private static final String PORT = "belay.http.port";
     private static final String TOKEN = "belay.http.token-file";
+    private static final String REMOTE = "belay.http.remote";
     private static final String CERTIFICATE = "belay.http.certificate";
     private static final String KEY = "belay.http.certificate-key";
 
@@ -31,6 +32,9 @@ final class EndpointSettings {
         var settings = new EndpointSettings(config, mistakes);
         var token = settings.file(TOKEN).flatMap(settings::token);
         var tls = settings.tls();
+        if (mistakes.isEmpty() && config.getBoolean(REMOTE) && token.isEmpty()) {
+            mistakes.add(config, REMOTE, TOKEN + " must also be set, or anyone could control the cluster");
+        }
         return mistakes.isEmpty()
                 ? Optional.of(
                         new Endpoint(

@@ -57,6 +57,7 @@ final class KnownKeys {
                 "cluster.replica-lifeline-port");
         all(SettingType.port(), "journal.port", "detour.port", "cluster.join-port", "tunnel.port");
         all(SettingType.any(), "tunnel.program");
+        all(SettingType.onOrOff(), "tunnel.encrypt", "http.remote");
         all(SettingType.oneOf("3", "5", "0"), "cluster.voters");
         all(new Mebibytes(), "server.memory-mib");
         all(new WholeNumber(0, Integer.MAX_VALUE), "server.starts-at-once");

@@ -130,6 +130,10 @@ public final class NodeSettings {
         return config.getString("belay." + key);
     }
 
+    public boolean isOn(String key) {
+        return config.getBoolean("belay." + key);
+    }
+
     public int number(String key) {
         return config.getInt("belay." + key);
     }

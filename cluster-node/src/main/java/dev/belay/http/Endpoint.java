@@ -90,9 +90,9 @@ public record Endpoint(
     }
 
     /** Returns where other machines reach the console; empty if they cannot. */
-    public Optional<String> consoleUrl(String nodeHost, boolean hasAccounts) {
+    public Optional<String> consoleUrl(String nodeHost, boolean allowsRemoteLogin) {
         if (isLoopback()) {
-            return outsideUrl().filter(_ -> hasAccounts);
+            return outsideUrl().filter(_ -> allowsRemoteLogin);
         }
         var host = address.contains(":") ? "[" + address + "]" : address;
         return Optional.of(

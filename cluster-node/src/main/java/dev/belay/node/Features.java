@@ -99,7 +99,7 @@ final class Features {
         add(DrillFeature.of(node, parts.drills()));
         add(BackupFeature.of(node));
         var configured = RemoteEndpoint.named(node.settings());
-        add(AlertFeature.of(node, configured, () -> accounts.accounts().areUsed()));
+        add(AlertFeature.of(node, configured, this::allowsRemoteLogin));
         var endpoint =
                 node.settings()
                         .roster()
@@ -110,7 +110,11 @@ final class Features {
         endpoint.outside()
                 .ifPresent(outside ->
                         run.accept(
-                                RemoteEndpoint.keep(node.system(), outside, this::api, accounts)));
+                                RemoteEndpoint.keep(node.system(), outside, this::api, this::allowsRemoteLogin)));
+    }
+
+    private boolean allowsRemoteLogin() {
+        return accounts.accounts().areUsed() || node.settings().isOn("http.remote");
     }
 
     /**

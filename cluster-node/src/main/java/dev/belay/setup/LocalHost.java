@@ -190,6 +190,9 @@ final class LocalHost {
      * what somebody else has to do for that; empty: nothing.
      */
     static Optional<String> startNode(Path config) throws InterruptedException {
+        if (System.getenv("BELAY_CONTAINER") != null) {
+            return Optional.of("Start the node's container now");
+        }
         var unit = "belay-node";
         boolean isUsual = config.equals(Path.of(NodeCommand.USUAL_CONFIG));
         if (!isUsual

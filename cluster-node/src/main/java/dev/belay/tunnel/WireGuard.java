@@ -8,6 +8,9 @@ import java.util.regex.Pattern;
 public record WireGuard(Engine engine, String why) {
     private static final String PROBE = "belay-probe";
     private static final String NO_WG = "the wg command is missing";
+    private static final String NO_PERMISSION = "creating a network device is not permitted";
+    private static final String NO_TUN =
+            "the kernel does not support WireGuard, and wireguard-go has no /dev/net/tun";
 
     /** The answers that prove that WireGuard is unavailable. */
     private static final Pattern ABSENT =
@@ -47,8 +50,15 @@ public record WireGuard(Engine engine, String why) {
         if (!ABSENT.matcher(why).find()) {
             return new WireGuard(Engine.UNKNOWN, why);
         }
+        if (why.contains("not permitted")) {
+            return new WireGuard(Engine.NONE, NO_PERMISSION);
+        }
+        boolean hasProgram = tools.run("", List.of(program, "--version")).ok();
+        if (hasProgram && !tools.run("", List.of("test", "-c", "/dev/net/tun")).ok()) {
+            return new WireGuard(Engine.NONE, NO_TUN);
+        }
         return new WireGuard(
-                tools.run("", List.of(program, "--version")).ok() ? Engine.PROGRAM : Engine.NONE,
+                hasProgram ? Engine.PROGRAM : Engine.NONE,
                 "the kernel does not support WireGuard (%s)".formatted(why));
     }
 
@@ -59,9 +69,12 @@ public record WireGuard(Engine engine, String why) {
     /** What to install; empty: nothing is missing. */
     public Optional<String> remedy() {
         return Optional.of(
-                        why.equals(NO_WG)
-                                ? "Install the wireguard-tools package"
-                                : "Use a kernel with WireGuard (Linux 5.6 or newer), or install wireguard-go")
+                        switch (why) {
+case NO_WG -> "Install the wireguard-tools package";
+case NO_PERMISSION -> "Run as root. In Docker, add --cap-add NET_ADMIN";
+case NO_TUN -> "Run modprobe tun. In Docker, add --device /dev/net/tun";
+default -> "Use a kernel with WireGuard (Linux 5.6 or newer), or install wireguard-go";
+})
                 .filter(_ -> !works());
     }
 }

@@ -153,6 +153,15 @@ class CliTest {
     }
 
     @Test
+    void statusSaysWhatAnUnencryptedClusterExposes() {
+        belay("status");
+        assertThat(out()).contains("not encrypted", "control the cluster", "belay cluster encrypt");
+
+        belay("status --json");
+        assertThat(out()).doesNotContain("not encrypted");
+    }
+
+    @Test
     void whatWouldHappenIsSaid() {
         belay("vm create -f " + spec);
 

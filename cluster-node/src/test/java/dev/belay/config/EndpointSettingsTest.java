@@ -61,6 +61,11 @@ class EndpointSettingsTest {
     }
 
     @Test
+    void remoteAccessWithoutATokenIsRefused() {
+        assertRefused("remote = true", "belay.http.remote", "token-file must");
+    }
+
+    @Test
     void aMissingFileIsRefused() {
         assertRefused("token-file = /none/token", "does not exist", "openssl rand");
         assertRefused(

@@ -31,6 +31,19 @@ class TunnelSetupTest {
     }
 
     @Test
+    void aContainerThatCannotUseWireGuardIsToldWhichOptionItLacks() {
+        var withoutCapability = probe("ip", "RTNETLINK answers: Operation not permitted");
+        var withoutTun =
+                WireGuard.here(
+                        (_, command) ->
+                                new SystemTools.Printed(command.contains("--version"), "Error: Unknown device type."),
+                        "wireguard-go");
+
+        assertThat(withoutCapability.remedy().orElseThrow()).contains("--cap-add NET_ADMIN");
+        assertThat(withoutTun.remedy().orElseThrow()).contains("--device /dev/net/tun");
+    }
+
+    @Test
     void aDefiniteAnswerCounts() {
         assertThat(probe("ip", "Error: Unknown device type.").engine())
                 .isEqualTo(WireGuard.Engine.PROGRAM);

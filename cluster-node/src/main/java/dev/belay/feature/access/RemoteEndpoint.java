@@ -1,5 +1,6 @@
 package dev.belay.feature.access;
 
+import java.util.function.BooleanSupplier;
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
 import dev.belay.http.Endpoint;
@@ -17,7 +18,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Lets people on other machines in, by HTTPS, where the configured endpoint answers this machine
- * alone. It opens with the cluster's first account: before that nobody could log in.
+ * alone. It opens with the cluster's first account, or at once with {@code http.remote}.
  */
 public final class RemoteEndpoint {
     private static final Logger LOG = LoggerFactory.getLogger(RemoteEndpoint.class);
@@ -25,18 +26,18 @@ public final class RemoteEndpoint {
     private final ActorSystem<?> system;
     private final Endpoint endpoint;
     private final Function<Endpoint, Route> api;
-    private final AccountStore accounts;
+    private final BooleanSupplier allowed;
     private boolean isOpen;
 
     private RemoteEndpoint(
             ActorSystem<?> system,
             Endpoint endpoint,
             Function<Endpoint, Route> api,
-            AccountStore accounts) {
+            BooleanSupplier allowed) {
         this.system = system;
         this.endpoint = endpoint;
         this.api = api;
-        this.accounts = accounts;
+        this.allowed = allowed;
     }
 
     /** The configured endpoint, and where people on other machines log in. */
@@ -64,20 +65,20 @@ public final class RemoteEndpoint {
         }
     }
 
-    /** Opens it when there are accounts, and closes it with the actor system. */
+    /** Opens it once remote login is allowed, and closes it with the actor system. */
     public static PeriodicTask keep(
             ActorSystem<?> system,
             Endpoint outside,
             Function<Endpoint, Route> api,
-            AccountStore accounts) {
+            BooleanSupplier allowed) {
         return new PeriodicTask(
                 "outer-endpoint",
                 "enable remote login",
-                new RemoteEndpoint(system, outside, api, accounts)::look);
+                new RemoteEndpoint(system, outside, api, allowed)::look);
     }
 
     private void look() throws InterruptedException {
-        if (isOpen || !accounts.accounts().areUsed()) {
+        if (isOpen || !allowed.getAsBoolean()) {
             return;
         }
         try {

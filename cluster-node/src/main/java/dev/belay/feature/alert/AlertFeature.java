@@ -25,9 +25,9 @@ public final class AlertFeature {
     private AlertFeature() {}
 
     /**
-     * @param hasAccounts whether people can log in from other machines
+     * @param allowsRemoteLogin whether people can log in from other machines
      */
-    public static Feature of(NodeContext node, Endpoint endpoint, BooleanSupplier hasAccounts) {
+    public static Feature of(NodeContext node, Endpoint endpoint, BooleanSupplier allowsRemoteLogin) {
         var settings = node.settings();
         var self = settings.self();
         var ways =
@@ -67,7 +67,7 @@ public final class AlertFeature {
                         new NodeReport(
                                 endpoint.consoleUrl(
                                                 HostAddress.beforePort(self.address()),
-                                                hasAccounts.getAsBoolean())
+                                                allowsRemoteLogin.getAsBoolean())
                                         .orElse(""),
                                 !alerts.undelivered().isEmpty(),
                                 Stream.concat(

@@ -36,11 +36,15 @@ final class EncryptionSync {
     /** The cluster's version from which on its nodes understand this. */
     static final int SINCE = 2;
 
+    /** Before this cluster version, a container may roll back to an image without WireGuard. */
+    private static final int CONTAINERS_ENCRYPT = 4;
+
     private final EntityRequests entities;
     private final NodeDirectory directory;
     private final ClusterModel model;
     private final RaftJournal journal;
     private final Tunnel tunnel;
+    private final boolean isConfigured;
     private final RemovedPeers farewells = new RemovedPeers(); // Of the looks' thread only.
 
     EncryptionSync(NodeContext node, Tunnel tunnel) {
@@ -49,6 +53,7 @@ final class EncryptionSync {
         this.model = node.model();
         this.journal = node.journal();
         this.tunnel = tunnel;
+        this.isConfigured = node.settings().isOn("tunnel.encrypt");
     }
 
     void look() throws InterruptedException {
@@ -60,7 +65,7 @@ final class EncryptionSync {
         }
         if (known.changes() == 0) {
             // Nobody pays for what nobody has asked for.
-            if (tunnel.begins()) {
+            if (tunnel.begins() || (isConfigured && journal.version() >= CONTAINERS_ENCRYPT)) {
                 say(new EncryptionInput.Begin());
             }
             return;

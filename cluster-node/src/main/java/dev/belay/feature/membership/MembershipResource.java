@@ -193,7 +193,7 @@ public record MembershipResource(ApiContext api, Members members) implements Res
             throw new ProblemException(
                     Code.CONFLICT,
                     "This cluster's traffic is encrypted, but this machine has no WireGuard.",
-                    "Use Linux 5.6 or newer, or install wireguard-go; if wg is missing, install wireguard-tools. Or turn encryption off: run 'belay cluster encrypt --off' on a cluster node.");
+                    "Use Linux 5.6 or newer, or install wireguard-go; if wg is missing, install wireguard-tools. A container needs --cap-add NET_ADMIN --device /dev/net/tun. Or turn encryption off: run 'belay cluster encrypt --off' on a cluster node.");
         }
         // Whoever has told a key is spoken to encrypted until it says itself that it is open.
         boolean isKnown = encryption.of(wish.name()).isPresent();
