@@ -1,0 +1,107 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The container fence agent and its power service, with pipes for the network and for Docker. */
+class FenceContainerTest {
+    private static final String SECRET = "fencing-secret-0123456789";
+    private static final String TOKEN = "shared-token-0123456789";
+    private static final String FAILED = "exit 1";
+    private static final String SOCAT =
+            """
+            #!/bin/bash
+            if [[ $* = *TCP4:* ]]; then
+              eval "${PEER:-tee sent | power answer | tee received}"
+            elif grep -q /kill; then
+              touch killed
+            else
+              echo "HTTP/1.0 200 OK {\\"Running\\":$([ -e killed ] && echo false || echo true)}"
+            fi
+            """;
+
+    @TempDir Path directory;
+
+    @BeforeEach
+    void setUp() throws IOException {
+        Script.standIn(directory, "socat", SOCAT);
+        Files.writeString(directory.resolve("secret"), SECRET + "\n");
+        Files.writeString(directory.resolve("token"), TOKEN + "\n");
+    }
+
+    @Test
+    void aContainerIsPoweredOffWithoutSendingASecret() throws IOException {
+        assertThat(run("agent status")).endsWith("exit 0");
+        assertThat(run("agent off")).endsWith("exit 0");
+        assertThat(run("agent status")).endsWith("exit 2");
+
+        assertThat(run("cat sent received")).contains("status belay").doesNotContain(SECRET, TOKEN);
+    }
+
+    @Test
+    void aRecordedExchangeCannotBeReplayedToEitherSide() throws IOException {
+        assertThat(run("agent off")).endsWith("exit 0");
+        Files.delete(directory.resolve("killed"));
+
+        assertRefused("power answer <sent");
+        assertThat(run("PEER='cat received; cat >/dev/null' agent off")).endsWith(FAILED);
+    }
+
+    @Test
+    void anAlteredReplyDoesNotConfirmFencing() throws IOException {
+        assertThat(run("PEER='power answer | sed -u s/on$/off/' agent status")).endsWith(FAILED);
+    }
+
+    @Test
+    void alteredAndRedirectedRequestsAreRefused() throws IOException {
+        assertRefused("PEER='sed -u s/^status/off/ | power answer' agent status");
+        assertRefused("SOCAT_SOCKADDR=192.0.2.2 agent off");
+        assertRefused("PEER='BELAY_FENCE_SECRET_FILE=token power answer' agent off");
+    }
+
+    @Test
+    void anEmptySecretAndOtherContainersAreRefused() throws IOException {
+        assertThat(run("BELAY_POWER=other agent off")).contains("unknown server").endsWith(FAILED);
+        assertThat(run(": >secret; agent off")).contains("at least 16").endsWith(FAILED);
+        assertRefused("echo off belay | BELAY_FENCE_SECRET_FILE= BELAY_TOKEN_FILE=secret power answer");
+    }
+
+    @Test
+    void theSharedTokenWorksOnlyUntilThereIsAFencingSecret() throws IOException {
+        var oldAgent = "echo off belay " + TOKEN + " | power answer";
+        assertRefused(oldAgent);
+
+        assertThat(run("unset BELAY_FENCE_SECRET_FILE; " + oldAgent)).startsWith("off");
+        assertThat(run("unset BELAY_FENCE_SECRET_FILE; agent status")).endsWith("exit 2");
+        assertThat(run("cat sent")).contains("status belay").doesNotContain(TOKEN);
+    }
+
+    private void assertRefused(String command) throws IOException {
+        assertThat(run(command)).contains("authentication failed");
+        assertThat(directory.resolve("killed")).doesNotExist();
+    }
+
+    /** The final pipe waits for the service too, which outlives the agent. */
+    private String run(String command) throws IOException {
+        return Script.run(
+                "timeout",
+                "60",
+                "bash",
+                "-c",
+                """
+                export PATH=$0:$PWD/../../deployment/docker:$PATH SOCAT_SOCKADDR=192.0.2.1
+                export BELAY_POWER=belay BELAY_FENCE_SECRET_FILE=secret BELAY_TOKEN_FILE=token
+                cd "$0"
+                agent() { printf 'action=%s\\nplug=belay\\nip=192.0.2.1\\n' "$1" | fence-container; }
+                { eval "$1"; echo "exit $?"; } 2>&1 | cat
+                """,
+                directory.toString(),
+                command);
+    }
+}
