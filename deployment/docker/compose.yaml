@@ -1,7 +1,6 @@
 # Two servers and a witness on one machine, for evaluation or as a template. For production, see docs/docker.md.
 #
-#   ./belay package --only image
-#   docker compose -f deployment/docker/compose.yaml up
+#   docker compose up --build
 #
 # Use `docker kill` and `docker start` to power a server off and on.
 name: belay
@@ -17,13 +16,18 @@ x-machine: &machine
   # Time to evacuate the VMs when the container is stopped.
   stop_grace_period: 4m
   tmpfs: [/run]
+  devices:
+    - /dev/net/tun # VM NICs, and encryption if the kernel lacks WireGuard
+  sysctls:
+    # Strict filtering drops packets while encryption is being turned on, and a container cannot change it itself.
+    net.ipv4.conf.all.rp_filter: 2
   logging:
     options: {max-size: 10m, max-file: "3"}
 
 x-server: &server
   <<: *machine
   cap_add:
-    - NET_ADMIN # VM NICs, the bridge, and the packet filter that isolates a VM when its lease expires
+    - NET_ADMIN # encryption, VM NICs, the bridge, and the packet filter that isolates a VM when its lease expires
     - NET_RAW # probes uplinks, and preserves a connection's packets during a takeover
     - SYS_NICE # prioritizes the node over its VMs, so that high load is not mistaken for a failure
     - SYS_PTRACE # sends checkpoint messages without delay, which shortens lockstep pauses by up to 40 ms
@@ -33,15 +37,16 @@ x-server: &server
     - SETGID
     - SETPCAP
     - SETUID
-  devices:
-    - /dev/net/tun
   depends_on:
     # The witness stops last, so that the servers keep quorum while they shut down.
     witness: {condition: service_started}
 
 x-environment: &environment
   BELAY_MEMORY_MIB: ${BELAY_MEMORY_MIB:-2048}
-  BELAY_HTTP_ADDRESS: 0.0.0.0
+  BELAY_ENCRYPT: "true"
+  # HTTPS on the cluster network. Plain HTTP stays on each container's loopback interface.
+  BELAY_HTTP_REMOTE: "true"
+  BELAY_FENCE_SECRET_FILE: /etc/belay/fencing/secret
   BELAY_TOKEN_FILE: /etc/belay/shared/token
 
 services:
@@ -60,6 +65,7 @@ services:
       - ./belay.conf:/etc/belay/belay.conf:ro
       - alpha:/var/lib/belay
       - shared:/etc/belay/shared
+      - fencing:/etc/belay/fencing
 
   bravo:
     <<: *server
@@ -76,10 +82,17 @@ services:
       - ./belay.conf:/etc/belay/belay.conf:ro
       - bravo:/var/lib/belay
       - shared:/etc/belay/shared
+      - fencing:/etc/belay/fencing
 
   witness:
     <<: *machine
-    cap_add: [SYS_NICE]
+    # All services use the image that is built here.
+    build:
+      context: ../..
+      network: ${BELAY_BUILD_NETWORK:-default}
+      args:
+        BASE_IMAGE: ${BELAY_BASE_IMAGE:-debian:13-slim}
+    cap_add: [NET_ADMIN, SYS_NICE]
     container_name: belay-witness
     hostname: witness
     environment:
@@ -91,6 +104,7 @@ services:
       - ./belay.conf:/etc/belay/belay.conf:ro
       - witness:/var/lib/belay
       - shared:/etc/belay/shared
+      - fencing:/etc/belay/fencing
 
   # Fencing device: powers off unreachable servers. Only this container has access to the Docker socket.
   power:
@@ -102,13 +116,14 @@ services:
     tmpfs: [/var/lib/belay] # avoids an anonymous volume
     environment:
       BELAY_POWER: belay-alpha belay-bravo
-      BELAY_TOKEN_FILE: /etc/belay/shared/token
+      BELAY_POWER_ADDRESS: 10.94.0.14
+      BELAY_FENCE_SECRET_FILE: /etc/belay/fencing/secret
     healthcheck: {disable: true}
     networks:
       cluster: {ipv4_address: 10.94.0.14}
     volumes:
       - ${BELAY_DOCKER_SOCKET:-/var/run/docker.sock}:/var/run/docker.sock
-      - shared:/etc/belay/shared:ro
+      - fencing:/etc/belay/fencing:ro
     # Starts last, so that `docker compose up -d` returns when the cluster is ready.
     depends_on:
       alpha: {condition: service_healthy}
@@ -121,6 +136,9 @@ services:
     pull_policy: never
     container_name: belay-guide
     entrypoint: [/usr/lib/belay/docker/what-next, alpha=10.94.0.11, bravo=10.94.0.12, witness=10.94.0.13]
+    environment:
+      BELAY_POWER_ADDRESS: 10.94.0.14
+      BELAY_CONSOLE: https://10.94.0.13:7350
     cap_drop: [ALL]
     healthcheck: {disable: true}
     tmpfs: [/var/lib/belay]
@@ -141,3 +159,4 @@ volumes:
   bravo:
   witness:
   shared:
+  fencing:

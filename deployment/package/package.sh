@@ -10,7 +10,8 @@ Build self-contained packages from this checkout. Installing them needs no netwo
 
   deb       belay_VERSION_amd64.deb, for Debian 12 or newer and derivatives
   archive   belay-VERSION-linux-x86_64.tar.xz, for other distributions; runs from any directory
-  image     a Docker image, if Docker is running
+  image     a Docker image, if Docker is running. BELAY_BASE_IMAGE names another Debian 13 image to build on
+  stage     nothing but the staged files
 
   --out DIR     Output directory. Default: target/packages. The files for all formats are staged in DIR/stage
   --only LIST   Build only these formats (comma-separated)
@@ -38,7 +39,7 @@ package_options() { # <words of the user…>
   done
   for form in ${package_forms//,/ }; do
     case $form in
-      deb | archive | image) ;;
+      deb | archive | image | stage) ;;
       *) package_misused "Unknown format '$form'" ;;
     esac
   done
@@ -120,6 +121,14 @@ name_qemu() {
   find . -type f ! -name build -print0 | LC_ALL=C sort -z | xargs -0 sha256sum | sha256sum | cut -c 1-12
 }
 
+# The packages have these too, because their nodes may have to fence a container.
+add_docker_files() {
+  local source=$root/deployment/docker
+  install -D -m 755 -t "$home/docker" "$source"/{belay-init,systemctl,health,fence-container,power,what-next}
+  install -m 644 -t "$home/docker" "$source"/{fence-protocol.sh,hello.yaml,belay-container.service} \
+    "$root/deployment/systemd/belay-docker-firewall.service"
+}
+
 # What belongs into other folders than Belay's own.
 add_system_files() {
   local share=$stage/usr/share units=$stage/usr/lib/systemd/system
@@ -134,6 +143,7 @@ add_system_files() {
   mv "$packages/belay.bash" "$share/bash-completion/completions/belay"
   gzip -9n <"$packages/belay.1" >"$share/man/man1/belay.1.gz"
   rm "$packages/belay.1"
+  add_docker_files
   add_units /usr/lib/belay "$units" "$home/docs"
   # Docker may come years later, and VMs must not fall silent then: nobody has to enable this one.
   ln -s ../belay-docker-firewall.service "$units/docker.service.wants/"
@@ -263,12 +273,33 @@ make_packages() {
   if wanted image; then make_image; fi
 }
 
-make_image() {
-  local build=$root/deployment/docker/build.sh
-  [ -e "$build" ] || return 0
-  if docker info >/dev/null 2>&1; then
-    "$build" "$packages"
+# The Dockerfile's default if it can be pulled, or else one from debootstrap.
+base_image() {
+  local image
+  image=$(sed -n 's/^ARG BASE_IMAGE=//p' "$root/Dockerfile")
+  if docker image inspect "$image" >/dev/null 2>&1 || docker pull "$image" >&2; then
+    echo "$image"
   else
-    say "skipping the Docker image because Docker is not reachable"
+    "$root/deployment/docker/base-image.sh"
   fi
+}
+
+save_image() { # <image> <file>
+  docker save "$1" belay:latest | gzip -1 >"$2.new"
+  mv "$2.new" "$2"
+}
+
+make_image() {
+  local base image=belay:${version,,} file=$packages/belay-$version-docker.tar.gz
+  if ! docker info >/dev/null 2>&1; then
+    say "skipping the Docker image because Docker is not reachable"
+    return
+  fi
+  base=${BELAY_BASE_IMAGE:-$(base_image)}
+  # --no-cache takes Debian's security updates.
+  quietly "building the image $image" "$log" docker build --no-cache --file "$root/Dockerfile" --target staged \
+    --build-arg "BASE_IMAGE=$base" --network "${BELAY_BUILD_NETWORK:-default}" \
+    --label "org.opencontainers.image.version=$version" --tag "$image" --tag belay:latest "$stage"
+  quietly "saving it as ${file##*/}" "$log" save_image "$image" "$file"
+  echo "$file"
 }
