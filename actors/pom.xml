@@ -77,7 +77,7 @@
   </build>
 
   <profiles>
-    <!-- Mutation tests of what decides: ./mvnw -Pmutants -pl actors test-compile pitest:mutationCoverage; the report is in actors/target/pit-reports, docs/developer/explorer.md tells more. -->
+    <!-- Mutation tests of what decides: deployment/setup/maven.sh -Pmutants -pl actors test-compile pitest:mutationCoverage; the report is in actors/target/pit-reports, docs/developer/explorer.md tells more. -->
     <profile>
       <id>mutants</id>
       <build>

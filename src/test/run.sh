@@ -37,7 +37,7 @@ HELP
 
 run_maven() { # <Maven's goals and arguments…>
   # -am: a module that is named alone needs others, which have no test of that name.
-  (cd "$root" && "${locale[@]}" ./mvnw -B -am -Dsurefire.failIfNoSpecifiedTests=false "$@")
+  (cd "$root" && "${locale[@]}" deployment/setup/maven.sh -B -am -Dsurefire.failIfNoSpecifiedTests=false "$@")
 }
 
 # The tests compile without Error Prone, in a quarter of the time.
@@ -48,7 +48,7 @@ verify=(verify -Dbelay.checks=-Xlint:none -Dspotless.check.skip -Dbelay.forks=2)
 with_analysis() { # <command…>
   local log=$results/analysis.log status=0
   mkdir -p "$results"
-  (cd "$root" && exec nice -n 19 "${locale[@]}" ./mvnw -B -Dbelay.target=target/analysis \
+  (cd "$root" && exec nice -n 19 "${locale[@]}" deployment/setup/maven.sh -B -Dbelay.target=target/analysis \
     -Dbelay.warnings=-XepDisableAllWarnings ${is_formatted:+-Dspotless.check.skip} test-compile) >"$log" 2>&1 &
   analysis=$!
   trap 'kill "$analysis" 2>/dev/null' EXIT # it ignores Ctrl-C, as it runs in the background
@@ -93,7 +93,7 @@ tests_misused() { # <what is wrong>
 refuse_unknown_options() { # <Maven's arguments…>
   local word usage
   for word in "$@"; do
-    if [[ $word = --?* ]] && usage=$("$root/mvnw" --help 2>/dev/null) && [[ $usage != *"${word%%=*}"* ]]; then
+    if [[ $word = --?* ]] && usage=$("$root/deployment/setup/maven.sh" --help 2>/dev/null) && [[ $usage != *"${word%%=*}"* ]]; then
       tests_misused "unknown option '$word'"
     fi
   done

@@ -40,8 +40,8 @@ class TestCommandTest {
         Files.writeString(tests.resolve("java/SavingTest.java"), "@Tag(\"backup\")\n");
         Script.standIn(tests, "slowest.sh", "#!/bin/sh\n");
         Script.standIn(
-                root,
-                "mvnw",
+                Files.createDirectories(root.resolve("deployment/setup")),
+                "maven.sh",
                 """
                 #!/bin/sh
                 [ "$1" != --help ] || exec echo " -o,--offline   Work offline"

@@ -106,7 +106,7 @@ record NodeFiles(Path folder) {
         var lib = expectedLib();
         if (!Files.isDirectory(lib)) {
             throw new LabException(
-                    "Belay's jars were not found in " + lib + "; build them with `./mvnw package`");
+                    "Belay's jars were not found in " + lib + "; build them with `mvn package`");
         }
         return lib.toAbsolutePath().normalize();
     }

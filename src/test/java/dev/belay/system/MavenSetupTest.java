@@ -1,0 +1,47 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests how maven.sh handles a bad download. A script stands in for the installed Maven. */
+class MavenSetupTest {
+    @TempDir Path bin;
+    @TempDir Path cache;
+
+    private String buildAfter(String download) throws IOException {
+        Script.standIn(
+                bin, "mvn", "#!/bin/sh\n[ \"$1\" != verify ] || exec echo built\n" + download);
+        return Script.run(
+                "env",
+                "PATH=" + bin + ":" + System.getenv("PATH"),
+                "BELAY_CACHE=" + cache,
+                "../../deployment/setup/maven.sh",
+                "verify");
+    }
+
+    @Test
+    void aFailedDownloadFallsBackToTheInstalledMaven() throws IOException {
+        assertThat(buildAfter("echo no route; exit 1")).contains("could not download", "built");
+        assertThat(cache.resolve("maven.log")).hasContent("no route");
+    }
+
+    @Test
+    void aDownloadWithTheWrongChecksumStopsTheBuild() {
+        var download =
+                """
+                version=$(echo "$*" | sed 's/.*apache-maven://; s/:.*//')
+                echo damaged >"apache-maven-$version-bin.zip"
+                """;
+
+        assertThatThrownBy(() -> buildAfter(download))
+                .hasMessageContaining("SHA-512")
+                .hasMessageNotContaining("No such file")
+                .hasMessageNotContaining("built");
+        assertThat(cache).isDirectoryNotContaining("glob:**/maven-*");
+    }
+}
