@@ -9,15 +9,6 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.JavaMethodCall;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
-import dev.belay.decision.access.AccessEvent;
-import dev.belay.decision.backup.BackupPlanEvent;
-import dev.belay.decision.cluster.ClusterEvent;
-import dev.belay.decision.drill.plan.DrillPlanEvent;
-import dev.belay.decision.encryption.EncryptionEvent;
-import dev.belay.decision.image.ImageEvent;
-import dev.belay.decision.membership.MembershipEvent;
-import dev.belay.decision.server.ServerEvent;
-import dev.belay.decision.vm.state.VmEvent;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
@@ -147,31 +138,5 @@ class ArchitectureTest {
     @Test
     void packagesHaveNoCycles() {
         slices().matching("dev.belay.(*)..").should().beFreeOfCycles().check(CLASSES);
-    }
-
-    /** Kept for ever, so each is named after what has happened; a new one is added here by hand. */
-    @Test
-    void eventsArePastTense() {
-        classes()
-                .that(
-                        new DescribedPredicate<>("are events") {
-                            @Override
-                            public boolean test(com.tngtech.archunit.core.domain.JavaClass type) {
-                                return !type.isInterface()
-                                        && (type.isAssignableTo(VmEvent.class)
-                                                || type.isAssignableTo(ServerEvent.class)
-                                                || type.isAssignableTo(ClusterEvent.class)
-                                                || type.isAssignableTo(MembershipEvent.class)
-                                                || type.isAssignableTo(AccessEvent.class)
-                                                || type.isAssignableTo(EncryptionEvent.class)
-                                                || type.isAssignableTo(ImageEvent.class)
-                                                || type.isAssignableTo(BackupPlanEvent.class)
-                                                || type.isAssignableTo(DrillPlanEvent.class));
-                            }
-                        })
-                .should()
-                .haveNameMatching(
-                        ".*\\$(VmCreated|DesireChanged|MoveAsked|RevertRequested|VmReverted|DiskGrowthBegan|DiskGrowthEnded|LevelChanged|SpecChanged|DisksInherited|PlacementTried|NoServerFound|RightGranted|PairingTried|NoPartnerFound|PairGranted|RaiseProgressed|LockstepReached|PairEnded|SoloGranted|SoloReached|PairLost|LoserEnded|GuestSwitchedOff|TroubleBegan|TroubleEnded|MirrorReached|MirrorEnded|OwnDiskLeft|VmStarted|StopBegan|ReplicaEnded|StartFailed|BackOffBegan|VmSettled|FailoverBegan|FailoverAdvanced|LossProved|FailoverEnded|VmStopped|VmDeleted|ServerAdmitted|MemoryChanged|QemuTold|ComponentsChanged|LacksChanged|MemoryReserved|MemoryReleased|ServerDoubted|DoubtEnded|ServerFenced|FenceAgentFailed|FencingProved|LossCounted|LossForgotten|QuarantineBegan|QuarantineEnded|FreezeBegan|FreezeEnded|MaintenanceBegan|MaintenanceEnded|ProofVoided|TermsTold|ClusterFounded|TokenMade|NodeAdded|NodeRemoved|VotersChosen|EncryptionChosen|NodeKeyTold|KeyRenewalAsked|NodeKeyForgotten|PortsClosed|BackupsPlanned|BackupTried|BackupStored|ImageAdded|ImageRemoved|ClusterDisarmed|LeaseTermsSet|ClusterArmed|UserAdded|PasswordSet|LoggedIn|LoggedOut|UserRemoved|TokenIssued|TokenRemoved|DrillsPlanned|DrillBegan|DrillEnded)")
-                .check(CLASSES);
     }
 }

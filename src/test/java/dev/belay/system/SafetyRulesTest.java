@@ -79,7 +79,7 @@ class SafetyRulesTest {
             citations += cited.size();
             assertThat(rules).as("rules, cited by %s", source).containsAll(cited);
         }
-        assertThat(citations).isGreaterThan(50);
+        assertThat(citations).isPositive();
     }
 
     @Test

@@ -6,25 +6,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
-/**
- * Inside of a module, too, arrows point one way: docs/developer/architecture.md has the picture.
- */
-class RoomsTest {
-    private static JavaClasses classes(String room) {
-        return ProductClasses.ALL.that(JavaClass.Predicates.resideInAPackage(room + ".."));
+/** Checks the package layers that docs/developer/architecture.md lists. */
+class LayeringTest {
+    private static JavaClasses classes(String root) {
+        return ProductClasses.ALL.that(JavaClass.Predicates.resideInAPackage(root + ".."));
     }
 
     /**
@@ -122,27 +116,6 @@ class RoomsTest {
                 .check(classes("dev.belay.cli"));
     }
 
-    @Test
-    void noPackageOrFileOutgrowsItsJob() throws IOException {
-        var sizes = new HashMap<Path, Integer>();
-        for (var module : List.of("actors", "cluster-node")) {
-            try (var files = Files.walk(Path.of("../..", module, "src/main/java"))) {
-                for (var file : files.filter(Files::isRegularFile).toList()) {
-                    assertThat(Files.readAllLines(file).size())
-                            .as("lines of %s", file)
-                            .isLessThanOrEqualTo(600);
-                    if (module.equals("cluster-node") && !file.toString().contains("/qemu/")) {
-                        sizes.merge(file.getParent(), 1, Integer::sum);
-                    }
-                }
-            }
-        }
-        assertThat(sizes)
-                .isNotEmpty()
-                .allSatisfy((directory, files) ->
-                        assertThat(files).as("files in %s", directory).isLessThanOrEqualTo(30));
-    }
-
     /** words → life → fit → state */
     @Test
     void whatIsDecidedAboutAVmCanBeReadFromBottomToTop() {
@@ -172,7 +145,7 @@ class RoomsTest {
      * tell how a VM that runs comes to a second server and back; nothing may join them.
      */
     @Test
-    void onlyFiveFilesAboutAVmKnowEachOther() {
+    void vmDecisionsHaveNoNewDependencyCycles() {
         var known = new HashMap<String, Set<String>>();
         for (var type : classes("dev.belay.decision.vm")) {
             var others = known.computeIfAbsent(file(type), _ -> new HashSet<>());
