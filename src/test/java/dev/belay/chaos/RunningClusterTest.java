@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import dev.belay.chaos.RunningCluster.Permission;
-import dev.belay.cli.ClusterApi;
 import dev.belay.lab.LabException;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -1,7 +1,6 @@
 package dev.belay.chaos;
 
 import dev.belay.chaos.RunningCluster.Permission;
-import dev.belay.cli.ClusterApi;
 import dev.belay.judge.Judge;
 import dev.belay.judge.Judge.Verdict;
 import dev.belay.judge.Matrix;

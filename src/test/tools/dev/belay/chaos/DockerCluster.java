@@ -3,7 +3,6 @@ package dev.belay.chaos;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.chaos.RunningCluster.Permission;
-import dev.belay.cli.ClusterApi;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions.Progress;
 import java.io.IOException;

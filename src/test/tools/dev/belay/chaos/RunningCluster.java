@@ -1,7 +1,6 @@
 package dev.belay.chaos;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cli.ClusterApi;
 import dev.belay.lab.LabException;
 import java.nio.file.Path;
 import java.util.ArrayList;

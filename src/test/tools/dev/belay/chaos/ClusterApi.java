@@ -1,4 +1,4 @@
-package dev.belay.cli;
+package dev.belay.chaos;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
