@@ -29,13 +29,15 @@
     <!-- The next release. A package of what comes before it is called 0.4.0~snapshot with its time. -->
     <revision>0.4.0-SNAPSHOT</revision>
     <!-- What looks for mistakes while compiling. -Dbelay.checks=-Xlint:none leaves it out, for a quick try. -->
-    <belay.checks>-Xplugin:ErrorProne ${belay.warnings} -XepExcludedPaths:.*/generated-sources/.* -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -Xep:NullAway:ERROR -Xep:MissingCasesInEnumSwitch:ERROR -Xep:StatementSwitchToExpressionSwitch:OFF</belay.checks>
-    <!-- -XepDisableAllWarnings leaves out the checks of Error Prone that cannot fail the build, and a third of its time. -->
-    <belay.warnings>-XepDisableWarningsInGeneratedCode</belay.warnings>
+    <belay.checks>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -Xep:NullAway:ERROR -Xep:MissingCasesInEnumSwitch:ERROR -Xep:StatementSwitchToExpressionSwitch:OFF</belay.checks>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-11-01T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>25</maven.compiler.release>
     <scala>2.13</scala>
+    <ratis>3.3.0</ratis>
+    <logback>1.6.8</logback>
+    <slf4j>2.0.20</slf4j>
+    <prometheus>1.10.0</prometheus>
     <record-builder>52</record-builder>
     <!-- JVMs for the untagged tests of actors and cluster-node. More than one needs Maven itself to run on Java 25. -->
     <belay.forks>1</belay.forks>
@@ -62,6 +64,18 @@
         <type>pom</type>
         <scope>import</scope>
       </dependency>
+      <!-- The collections and futures in Pekko's extension points. -->
+      <dependency>
+        <groupId>org.scala-lang</groupId>
+        <artifactId>scala-library</artifactId>
+        <version>2.13.18</version>
+      </dependency>
+      <!-- Parses the HOCON settings of Belay and Pekko. -->
+      <dependency>
+        <groupId>com.typesafe</groupId>
+        <artifactId>config</artifactId>
+        <version>1.4.9</version>
+      </dependency>
       <!-- The admin endpoint: HTTP server with streaming (SSE) on the same actor system. -->
       <dependency>
         <groupId>org.apache.pekko</groupId>
@@ -74,24 +88,52 @@
       <dependency>
         <groupId>org.apache.ratis</groupId>
         <artifactId>ratis-server</artifactId>
-        <version>3.3.0</version>
+        <version>${ratis}</version>
       </dependency>
       <dependency>
         <groupId>org.apache.ratis</groupId>
         <artifactId>ratis-client</artifactId>
-        <version>3.3.0</version>
+        <version>${ratis}</version>
+      </dependency>
+      <!-- The interfaces and messages of Ratis that the journal implements and sends. -->
+      <dependency>
+        <groupId>org.apache.ratis</groupId>
+        <artifactId>ratis-server-api</artifactId>
+        <version>${ratis}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.ratis</groupId>
+        <artifactId>ratis-common</artifactId>
+        <version>${ratis}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.ratis</groupId>
+        <artifactId>ratis-proto</artifactId>
+        <version>${ratis}</version>
+      </dependency>
+      <!-- Ratis' shaded Protobuf and gRPC. Use the version that Ratis was built with. -->
+      <dependency>
+        <groupId>org.apache.ratis</groupId>
+        <artifactId>ratis-thirdparty-misc</artifactId>
+        <version>1.1.0</version>
+      </dependency>
+      <!-- Turns off Ratis' JMX reporting. -->
+      <dependency>
+        <groupId>org.apache.ratis</groupId>
+        <artifactId>ratis-metrics-api</artifactId>
+        <version>${ratis}</version>
       </dependency>
       <!-- Ratis' transport with flow control and snapshot installation. -->
       <dependency>
         <groupId>org.apache.ratis</groupId>
         <artifactId>ratis-grpc</artifactId>
-        <version>3.3.0</version>
+        <version>${ratis}</version>
       </dependency>
       <!-- Ratis does not start without a metrics implementation. -->
       <dependency>
         <groupId>org.apache.ratis</groupId>
         <artifactId>ratis-metrics-default</artifactId>
-        <version>3.3.0</version>
+        <version>${ratis}</version>
       </dependency>
       <!-- The embedded store under the journal's state machine: events on disk, not in memory. -->
       <dependency>
@@ -109,9 +151,15 @@
       <dependency>
         <groupId>com.fasterxml.jackson</groupId>
         <artifactId>jackson-bom</artifactId>
-        <version>2.21.6</version>
+        <version>2.23.0</version>
         <type>pom</type>
         <scope>import</scope>
+      </dependency>
+      <!-- Jackson's YAML parser, which Belay also uses directly. -->
+      <dependency>
+        <groupId>org.yaml</groupId>
+        <artifactId>snakeyaml</artifactId>
+        <version>2.7</version>
       </dependency>
       <!-- The console's pages: one function from state to view, and names of users stay text in it. 7 kB of JavaScript. -->
       <dependency>
@@ -144,24 +192,41 @@
         <artifactId>lz4-java</artifactId>
         <version>1.14.1</version>
       </dependency>
-      <!-- Reads the tar files of OVA and XVA exports. Brings Commons IO and Codec, which the import also uses. -->
+      <!-- Reads the tar files of OVA and XVA exports. -->
       <dependency>
         <groupId>org.apache.commons</groupId>
         <artifactId>commons-compress</artifactId>
         <version>1.28.0</version>
       </dependency>
+      <!-- Bounded and observed streams for imports. -->
+      <dependency>
+        <groupId>commons-io</groupId>
+        <artifactId>commons-io</artifactId>
+        <version>2.22.0</version>
+      </dependency>
+      <!-- Checksums of imported files. -->
+      <dependency>
+        <groupId>commons-codec</groupId>
+        <artifactId>commons-codec</artifactId>
+        <version>1.23.0</version>
+      </dependency>
       <!-- XCP-ng compresses its exports with zstd. The classifier leaves out other platforms. -->
       <dependency>
         <groupId>com.github.luben</groupId>
         <artifactId>zstd-jni</artifactId>
-        <version>1.5.7-28</version>
+        <version>1.6.0-1</version>
         <classifier>cloud</classifier>
       </dependency>
       <!-- Metrics in Prometheus' own form, with its rules for names and labels. -->
       <dependency>
         <groupId>io.prometheus</groupId>
         <artifactId>prometheus-metrics-exposition-textformats</artifactId>
-        <version>1.10.0</version>
+        <version>${prometheus}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.prometheus</groupId>
+        <artifactId>prometheus-metrics-model</artifactId>
+        <version>${prometheus}</version>
       </dependency>
       <!-- Alerts by mail: SMTP with its logins and STARTTLS, and headers in which users' words stay text. -->
       <dependency>
@@ -169,28 +234,45 @@
         <artifactId>angus-mail</artifactId>
         <version>2.0.5</version>
       </dependency>
+      <!-- The APIs that Angus Mail implements. -->
+      <dependency>
+        <groupId>jakarta.mail</groupId>
+        <artifactId>jakarta.mail-api</artifactId>
+        <version>2.1.5</version>
+      </dependency>
+      <dependency>
+        <groupId>jakarta.activation</groupId>
+        <artifactId>jakarta.activation-api</artifactId>
+        <version>2.1.4</version>
+      </dependency>
       <!-- The command line: options, help texts, exit codes, tables. -->
       <dependency>
         <groupId>info.picocli</groupId>
         <artifactId>picocli</artifactId>
         <version>4.7.7</version>
       </dependency>
+      <!-- The logging API of Belay, Pekko and Ratis. -->
       <dependency>
         <groupId>org.slf4j</groupId>
         <artifactId>slf4j-api</artifactId>
-        <version>2.0.18</version>
+        <version>${slf4j}</version>
       </dependency>
       <!-- What gRPC has to say comes by java.util.logging. -->
       <dependency>
         <groupId>org.slf4j</groupId>
         <artifactId>jul-to-slf4j</artifactId>
-        <version>2.0.18</version>
+        <version>${slf4j}</version>
       </dependency>
       <!-- Log output of a node. -->
       <dependency>
         <groupId>ch.qos.logback</groupId>
         <artifactId>logback-classic</artifactId>
-        <version>1.5.18</version>
+        <version>${logback}</version>
+      </dependency>
+      <dependency>
+        <groupId>ch.qos.logback</groupId>
+        <artifactId>logback-core</artifactId>
+        <version>${logback}</version>
       </dependency>
       <!-- Nullness annotations, checked by NullAway at compile time. -->
       <dependency>
@@ -218,13 +300,15 @@
           </exclusion>
         </exclusions>
       </dependency>
+      <!-- The test framework. -->
       <dependency>
         <groupId>org.junit</groupId>
         <artifactId>junit-bom</artifactId>
-        <version>5.14.4</version>
+        <version>5.14.5</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
+      <!-- Assertions with readable failure messages. -->
       <dependency>
         <groupId>org.assertj</groupId>
         <artifactId>assertj-core</artifactId>
@@ -235,14 +319,14 @@
       <dependency>
         <groupId>org.awaitility</groupId>
         <artifactId>awaitility</artifactId>
-        <version>4.3.0</version>
+        <version>4.4.0</version>
         <scope>test</scope>
       </dependency>
       <!-- Module walls and purity of the decision core, held by tests. -->
       <dependency>
         <groupId>com.tngtech.archunit</groupId>
         <artifactId>archunit</artifactId>
-        <version>1.5.0</version>
+        <version>1.5.1</version>
         <scope>test</scope>
       </dependency>
       <!-- What the API answers is what its OpenAPI document says, held by tests. -->
@@ -288,7 +372,17 @@
     </dependency>
     <dependency>
       <groupId>org.junit.jupiter</groupId>
-      <artifactId>junit-jupiter</artifactId>
+      <artifactId>junit-jupiter-api</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.junit.jupiter</groupId>
+      <artifactId>junit-jupiter-params</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.junit.jupiter</groupId>
+      <artifactId>junit-jupiter-engine</artifactId>
       <scope>test</scope>
     </dependency>
     <!-- Writes down when each class began and ended, also where several run side by side: for src/test/slowest.sh. -->
@@ -310,12 +404,35 @@
         <plugin>
           <groupId>org.codehaus.mojo</groupId>
           <artifactId>exec-maven-plugin</artifactId>
-          <version>3.5.1</version>
+          <version>3.6.4</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-dependency-plugin</artifactId>
           <version>3.11.0</version>
+          <!-- For dependency:analyze, which sees only what class files refer to. -->
+          <configuration>
+            <failOnWarning>true</failOnWarning>
+            <ignoreUnusedRuntime>true</ignoreUnusedRuntime>
+            <ignoredUnusedDeclaredDependencies>
+              <!-- Tests load these as services. -->
+              <ignored>ch.qos.logback:logback-classic</ignored>
+              <ignored>org.junit.jupiter:junit-jupiter-engine</ignored>
+              <ignored>org.junit.platform:junit-platform-reporting</ignored>
+              <!-- Its annotations exist only in source code. -->
+              <ignored>io.soabase.record-builder:record-builder-core</ignored>
+            </ignoredUnusedDeclaredDependencies>
+            <!-- Ratis bundles a copy of JSpecify, so uses of one are attributed to the other. -->
+            <ignoredDependencies>
+              <ignored>org.jspecify:jspecify</ignored>
+              <ignored>org.apache.ratis:ratis-thirdparty-misc</ignored>
+            </ignoredDependencies>
+            <!-- Test scope would also hide these from the libraries that need them at run time. -->
+            <ignoredNonTestScopedDependencies>
+              <ignored>org.scala-lang:scala-library</ignored>
+              <ignored>org.apache.pekko:pekko-persistence-typed_${scala}</ignored>
+            </ignoredNonTestScopedDependencies>
+          </configuration>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
@@ -363,6 +480,8 @@
                   <version>3.6.3</version>
                 </requireMavenVersion>
                 <banDuplicatePomDependencyVersions/>
+                <!-- A version in this file must not be older than another library needs. -->
+                <requireUpperBoundDeps/>
                 <!-- The toolchains plugin looks in these places and more, and says nothing that helps. -->
                 <evaluateBeanshell>
                   <condition><![CDATA[
@@ -426,6 +545,9 @@
           <showWarnings>true</showWarnings>
           <compilerArgs>
             <arg>-Xlint:all,-processing,-serial,-classfile</arg>
+            <!-- By default, 100 warnings in exempt files would hide those in new ones. -->
+            <arg>-Xmaxwarns</arg>
+            <arg>10000</arg>
             <arg>-XDcompilePolicy=simple</arg>
             <arg>--should-stop=ifError=FLOW</arg>
             <arg>-XDaddTypeAnnotationsToSymbol=true</arg>

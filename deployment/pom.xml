@@ -14,15 +14,27 @@
   <dependencies>
     <dependency>
       <groupId>dev.belay</groupId>
+      <artifactId>belay-actors</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.belay</groupId>
       <artifactId>belay-cluster-node</artifactId>
     </dependency>
     <dependency>
-      <groupId>info.picocli</groupId>
-      <artifactId>picocli</artifactId>
+      <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-annotations</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-core</artifactId>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>info.picocli</groupId>
+      <artifactId>picocli</artifactId>
     </dependency>
     <dependency>
       <groupId>org.awaitility</groupId>
@@ -48,6 +60,19 @@
               <outputDirectory>${project.basedir}/../target/lib</outputDirectory>
             </configuration>
           </execution>
+          <!-- Input for the package's software bill of materials. -->
+          <execution>
+            <id>dependency-list</id>
+            <phase>package</phase>
+            <goals>
+              <goal>list</goal>
+            </goals>
+            <configuration>
+              <includeScope>runtime</includeScope>
+              <sort>true</sort>
+              <outputFile>${project.basedir}/../target/dependencies.txt</outputFile>
+            </configuration>
+          </execution>
         </executions>
       </plugin>
       <plugin>
@@ -56,6 +81,27 @@
         <configuration>
           <outputDirectory>${project.basedir}/../target/lib</outputDirectory>
         </configuration>
+      </plugin>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>exec-maven-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>prune-jars</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>exec</goal>
+            </goals>
+            <configuration>
+              <executable>${project.basedir}/setup/prune-jars.sh</executable>
+              <arguments>
+                <argument>${project.basedir}/../target/lib</argument>
+                <classpath/>
+                <argument>${project.build.finalName}.jar</argument>
+              </arguments>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
     </plugins>
   </build>

@@ -1,0 +1,41 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class PruneJarsTest {
+    @TempDir Path target;
+
+    private String[] prune(List<String> jars) throws IOException {
+        var lib = Files.createDirectory(target.resolve("lib"));
+        for (var jar : jars) {
+            Files.createFile(lib.resolve(jar));
+        }
+        Files.createFile(target.resolve("belay.aot"));
+        Script.run(
+                "../../deployment/setup/prune-jars.sh",
+                lib.toString(),
+                "/my classes:/repository/log-core-2.jar",
+                "belay-2.jar");
+        return lib.toFile().list();
+    }
+
+    @Test
+    void outdatedJarsAreDeletedWithTheAotCache() throws IOException {
+        assertThat(prune(List.of("belay-1.jar", "log-core-1.jar", "log-core-2.jar", "core-2.jar")))
+                .containsExactly("log-core-2.jar");
+        assertThat(target.resolve("belay.aot")).doesNotExist();
+    }
+
+    @Test
+    void anUnchangedClassPathKeepsItsAotCache() throws IOException {
+        assertThat(prune(List.of("belay-2.jar", "log-core-2.jar"))).hasSize(2);
+        assertThat(target.resolve("belay.aot")).exists();
+    }
+}
