@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs ShellCheck on the shell scripts, and ESLint and TypeScript's JSDoc check on the JavaScript. Files that are listed in
-# exempt.txt are older than these checks. Java is checked by the compiler.
+# exempt.txt are older than these checks. For Java, see java-warnings.sh.
 #
 # usage: lint.sh [DIRECTORY]        without DIRECTORY, this checkout
 set -euo pipefail

@@ -4,6 +4,8 @@
 
 topics_file=$root/src/test/topics.txt
 results=$root/target/test-results
+analysis_log=$results/analysis.log
+analysis_passed=$results/analysis.passed
 # Maven mostly waits for other processes, and Java's optimizing compiler would only take the processors from those.
 export MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}"
 
@@ -43,23 +45,49 @@ run_maven() { # <Maven's goals and arguments…>
 # The tests compile without Error Prone, in a quarter of the time.
 verify=(verify -Dbelay.checks=-Xlint:none -Dspotless.check.skip -Dbelay.forks=2)
 
-# Runs a command, and beside it the format check, Error Prone and NullAway. They have the lowest priority, so they get
-# the processors while tests wait.
-with_analysis() { # <command…>
-  local log=$results/analysis.log status=0
+# Starts the format check, Error Prone, NullAway and the dependency analysis in the background. They have the lowest
+# priority, so they get the processors while setup and tests wait.
+start_analysis() { # <Maven's arguments…>
+  local options=() word previous=''
+  # Other arguments, such as -q, could hide warnings.
+  for word in "$@"; do
+    if [[ $previous =~ ^(-pl|-s|--projects|--settings)$ ]]; then
+      options+=("$previous" "$word")
+    elif [[ $word =~ ^(-o|--offline|(--projects|--settings|-Dmaven.repo.local)=.*)$ ]]; then
+      options+=("$word")
+    fi
+    previous=$word
+  done
   mkdir -p "$results"
-  (cd "$root" && exec nice -n 19 "${locale[@]}" deployment/setup/maven.sh -B -Dbelay.target=target/analysis \
-    -Dbelay.warnings=-XepDisableAllWarnings ${is_formatted:+-Dspotless.check.skip} test-compile) >"$log" 2>&1 &
+  discard_unchecked_classes
+  (cd "$root" && exec nice -n 19 "${locale[@]}" deployment/setup/maven.sh -B -am -Dbelay.target=target/analysis \
+    ${is_formatted:+-Dspotless.check.skip} "${options[@]}" test-compile dependency:analyze-only) >"$analysis_log" 2>&1 &
   analysis=$!
-  trap 'kill "$analysis" 2>/dev/null' EXIT # it ignores Ctrl-C, as it runs in the background
+  trap 'kill "$analysis" 2>/dev/null || true' EXIT # it ignores Ctrl-C, as it runs in the background
+}
+
+# Maven reports a warning only when it compiles the file, so a failed analysis would otherwise pass the second time.
+discard_unchecked_classes() {
+  local directory
+  [ -e "$analysis_passed" ] || touch -d @0 "$analysis_passed"
+  for directory in "$root"/{*,src/test}/target/analysis; do
+    [ ! -d "$directory" ] || find "$directory" -name '*.class' -newer "$analysis_passed" -delete
+  done
+}
+
+# Runs a command, and then waits for the analysis unless the command failed.
+finish_analysis_after() { # <command…>
+  local status=0 finished
   "$@" || status=$?
+  finished=$SECONDS
   [ "$status" = 0 ] || kill "$analysis" 2>/dev/null || true
-  if wait "$analysis"; then
-    echo "belay: Error Prone and the format check passed"
+  if wait "$analysis" && "$root/deployment/lint/java-warnings.sh" "$root" "$analysis_log" >&2; then
+    touch "$analysis_passed"
+    echo "belay: static analysis passed, $(duration $((SECONDS - finished))) after the tests"
   elif [ "$status" = 0 ]; then
     status=1
-    grep -F '[ERROR]' "$log" >&2 || true
-    echo "belay: Error Prone or the format check failed; see $log" >&2
+    grep -F '[ERROR]' "$analysis_log" >&2 || true
+    echo "belay: static analysis failed. Fix the findings above; the full output is in $analysis_log" >&2
   fi
   trap - EXIT
   return "$status"
@@ -68,14 +96,15 @@ with_analysis() { # <command…>
 run_check() {
   refuse_unknown_options "$@"
   find_build_tools
-  if [ $# -gt 0 ]; then
+  if [[ " $* " = *" -Dbelay.checks=-Xlint:none "* ]]; then
     run_and_keep_logs check spotless:apply verify "$@"
-  else
-    run_maven -q spotless:apply
-    is_formatted=yes
-    run_topic unit
-    echo "belay: ./belay check passed after $(duration "$SECONDS")"
+    return
   fi
+  run_maven -q spotless:apply "$@"
+  is_formatted=yes
+  start_analysis "$@"
+  finish_analysis_after run_and_keep_logs check "${verify[@]}" "$@"
+  echo "belay: ./belay check passed after $(duration "$SECONDS")"
 }
 
 # shellcheck disable=SC2120 # the launcher passes the user's arguments
@@ -149,9 +178,12 @@ run_and_keep_logs() { # <name> <Maven's goals and arguments…>
 
 run_default() { # <Maven's arguments…>
   local status=0
+  need_root
+  find_parts jdk
+  start_analysis "$@" # The rest of the setup and lint leave a processor idle.
   prepare_topics smoke
   run_lint
-  { run_topic unit "$@" && run_topic smoke "$@"; } || status=$?
+  { finish_analysis_after run_and_keep_logs unit "${verify[@]}" "$@" && run_topic smoke "$@"; } || status=$?
   echo "belay: ./belay test $([ "$status" = 0 ] && echo passed || echo failed) after $(duration "$SECONDS")"
   return "$status"
 }
@@ -173,7 +205,8 @@ run_named() { # <value of -Dtest> <Maven's arguments…>
 
 run_topic() { # <topic> <Maven's arguments…>
   if [ "$1" = unit ]; then
-    with_analysis run_and_keep_logs unit "${verify[@]}" "${@:2}"
+    start_analysis "${@:2}"
+    finish_analysis_after run_and_keep_logs unit "${verify[@]}" "${@:2}"
   else
     run_and_keep_logs "$1" "${verify[@]}" -Ponly-tagged "-Dbelay.tags=$1" "${@:2}"
   fi

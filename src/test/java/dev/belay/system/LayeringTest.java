@@ -56,7 +56,7 @@ class LayeringTest {
                 ? "."
                 : names.stream()
                         .filter(one -> name.startsWith(root + "." + one + "."))
-                        .max(Comparator.comparing(String::length))
+                        .max(Comparator.comparingInt(String::length))
                         .orElse(name);
     }
 

@@ -23,7 +23,7 @@ class TestCommandTest {
             find_build_tools() { :; }
             run_lint() { echo linted; }
             find_parts() { echo "parts: $*"; }
-            run_test "$@"
+            if [ "${1:-}" = check ]; then run_check "${@:2}"; else run_test "$@"; fi
             """;
 
     @TempDir Path root;
@@ -38,6 +38,12 @@ class TestCommandTest {
                 tests.resolve("topics.txt"),
                 "unit 1 none no QEMU\nlockstep 2 - pairs\nbackup 3 debian,programs backups\n");
         Files.writeString(tests.resolve("java/SavingTest.java"), "@Tag(\"backup\")\n");
+        Files.createFile(root.resolve("warnings"));
+        var lint = Files.createDirectories(root.resolve("deployment/lint"));
+        Files.writeString(lint.resolve("exempt-java.txt"), "actors/Old.java\n");
+        Files.createSymbolicLink(
+                lint.resolve("java-warnings.sh"),
+                Path.of("../../deployment/lint/java-warnings.sh").toRealPath());
         Script.standIn(tests, "slowest.sh", "#!/bin/sh\n");
         Script.standIn(
                 Files.createDirectories(root.resolve("deployment/setup")),
@@ -48,7 +54,14 @@ class TestCommandTest {
                 echo "maven: $*"
                 case $* in *"tags=lockstep -pl deployment") echo "Tests run: 0" ;; esac
                 case $* in *-Dtest=SavingTest*) echo "Tests run: 1" ;; esac
-                case $* in *test-compile) exec test ! -e target/test-results/analysis.fails ;; esac
+                case $* in *-q\\ spotless:apply*) exit ;; esac
+                case $* in *test-compile*)
+                  # Like Maven, this warns only when it has to compile.
+                  mkdir -p actors/target/analysis
+                  [ -e actors/target/analysis/A.class ] || cat warnings
+                  touch actors/target/analysis/A.class
+                  exec test ! -e target/test-results/analysis.fails ;;
+                esac
                 mkdir -p "$BELAY_LAB_LOGS" && touch "$BELAY_LAB_LOGS/node.log"
                 [ ! -e "${BELAY_LAB_LOGS%/labs}.fails" ]
                 """);
@@ -77,7 +90,7 @@ class TestCommandTest {
                         "guest browser\n",
                         "linted",
                         "verify",
-                        "Error Prone and the format check passed",
+                        "static analysis passed",
                         "-Dbelay.tags=smoke\n",
                         "passed after")
                 .doesNotContain("debian");
@@ -87,7 +100,7 @@ class TestCommandTest {
     void theSmokeSetRunsAlone() throws IOException {
         assertThat(test(0, "smoke"))
                 .containsSubsequence("guest browser\n", "-Dbelay.tags=smoke\n")
-                .doesNotContain("linted", "Error Prone");
+                .doesNotContain("linted", "static analysis");
     }
 
     @Test
@@ -101,9 +114,39 @@ class TestCommandTest {
     void aFindingOfErrorProneFailsTheRun() throws IOException {
         fail("analysis");
 
-        assertThat(test(1))
-                .contains("Error Prone or the format check failed")
-                .doesNotContain("tags=smoke");
+        assertThat(test(1)).contains("static analysis failed").doesNotContain("tags=smoke");
+    }
+
+    private void warnAbout(String file) throws IOException {
+        Files.writeString(
+                root.resolve("warnings"),
+                "[WARNING] %s:[7,9] [UnusedVariable] Never read.\n".formatted(root.resolve(file)));
+    }
+
+    @Test
+    void aWarningInANewFileFailsEveryRunUntilItIsFixed() throws IOException {
+        warnAbout("actors/New.java");
+
+        assertThat(test(1)).contains("New.java:[7,9]").doesNotContain("tags=smoke");
+        assertThat(test(1, "check")).contains("New.java:[7,9]");
+        assertThat(test(1, "check", "-q", "-pl", "actors")).contains("New.java:[7,9]");
+        assertThat(root.resolve("target/test-results/analysis.log"))
+                .content()
+                .contains("-pl actors")
+                .doesNotContain(" -q ");
+        Files.writeString(root.resolve("warnings"), "");
+        assertThat(test(0, "check")).contains("static analysis passed");
+    }
+
+    @Test
+    void aWarningInAnExemptFilePassesAndIsNotCompiledAgain() throws IOException {
+        warnAbout("actors/Old.java");
+        var log = root.resolve("target/test-results/analysis.log");
+
+        assertThat(test(0, "check")).doesNotContain("Old.java");
+        assertThat(log).content().contains("Old.java");
+        test(0, "check");
+        assertThat(log).content().doesNotContain("Old.java");
     }
 
     @Test

@@ -39,6 +39,8 @@ public final class ClusterApi implements AutoCloseable {
         }
 
         /**
+         * Connects to the cluster.
+         *
          * @throws Failure if a file that was named cannot be read
          */
         public ClusterApi open() {
@@ -72,6 +74,8 @@ public final class ClusterApi implements AutoCloseable {
     }
 
     /**
+     * Reads a resource.
+     *
      * @param path below {@code /api/v1}
      * @return empty: there is no such thing
      * @throws Failure if it cannot be told
@@ -81,6 +85,8 @@ public final class ClusterApi implements AutoCloseable {
     }
 
     /**
+     * Sends a request without a body.
+     *
      * @throws Failure if it is refused, or nobody takes it
      */
     public JsonNode post(String path) {
@@ -88,6 +94,8 @@ public final class ClusterApi implements AutoCloseable {
     }
 
     /**
+     * Sends a request with a JSON body.
+     *
      * @throws Failure if it is refused, or nobody takes it
      */
     public JsonNode post(String path, JsonNode body) {
