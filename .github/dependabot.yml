@@ -35,6 +35,6 @@ updates:
     schedule:
       interval: weekly
   - package-ecosystem: docker
-    directory: /deployment/docker
+    directory: /
     schedule:
       interval: weekly

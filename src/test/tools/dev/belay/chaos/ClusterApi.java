@@ -52,12 +52,7 @@ public final class ClusterApi implements AutoCloseable {
         }
     }
 
-    /** The API of nodes that ask for this token. */
-    public static ClusterApi of(List<URI> nodes, String token) {
-        return of(nodes, Optional.of(token), Optional.empty());
-    }
-
-    private static ClusterApi of(
+    static ClusterApi of(
             List<URI> nodes, Optional<String> token, Optional<SSLContext> trust) {
         return new ClusterApi(new ApiClient(nodes, token, trust));
     }

@@ -1,5 +1,8 @@
 package dev.belay.chaos;
 
+import java.io.UncheckedIOException;
+import javax.net.ssl.SSLContext;
+import dev.belay.tls.Trust;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.chaos.RunningCluster.Permission;
@@ -99,7 +102,7 @@ final class DockerCluster implements TestedCluster {
         }
         if (docker("image", "ls", "--quiet", "belay:latest").isBlank()) {
             throw new LabException(
-                    "image belay:latest not found. Build it with ./belay package --only image");
+                    "image belay:latest not found. Build it with docker compose build");
         }
         var compose = Compose.find();
         progress.say("starting the containers in " + Compose.FILE);
@@ -107,7 +110,7 @@ final class DockerCluster implements TestedCluster {
             compose.run("up", "--detach");
             progress.say("waiting until the cluster is ready");
             await("the cluster to be ready", () -> isReady());
-            var api = ClusterApi.of(apis(), token());
+            var api = ClusterApi.of(apis(), Optional.of(token()), Optional.of(trust()));
             for (var vm : Vm.values()) {
                 api.post("/vms", vm.specification());
                 progress.say("VM %s created".formatted(vm.word));
@@ -124,9 +127,24 @@ final class DockerCluster implements TestedCluster {
 
     private static List<URI> apis() {
         return List.of(
-                URI.create("http://10.94.0.11:7350"),
-                URI.create("http://10.94.0.12:7350"),
-                URI.create("http://10.94.0.13:7350"));
+                URI.create("https://10.94.0.11:7350"),
+                URI.create("https://10.94.0.12:7350"),
+                URI.create("https://10.94.0.13:7350"));
+    }
+
+    /** Trusts the nodes' self-signed certificates. */
+    private static SSLContext trust() {
+        var certificates = NODES.stream().map(node -> docker("exec", CONTAINER + node, "cat", "/var/lib/belay/endpoint.pem")).toList();
+        try {
+            var file = Files.createTempFile("belay-chaos", ".pem");
+            try {
+                return Trust.in(Optional.of(Files.write(file, certificates)));
+            } finally {
+                Files.delete(file);
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     private static String token() {
