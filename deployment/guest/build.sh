@@ -3,7 +3,7 @@
 # prints the directory with vmlinuz and initrd. vmlinux is the same kernel as an ELF file, which existing VMs use.
 # It makes lockstep slow: QEMU copies an ELF kernel into the secondary's memory again at each checkpoint.
 #
-# usage: build.sh [--found]      --found: builds nothing, and may print nothing
+# usage: build.sh [--found | --refresh]      --found: builds nothing, and may print nothing
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 # shellcheck source-path=SCRIPTDIR source=../setup/lib.sh
@@ -22,14 +22,16 @@ unpack() {
   mkdir "$kernel" "$root"
   debian_closure "$root" "$debian_release" busybox-static e2fsprogs lz4
   # The kernel without what it would need to be installed (initramfs tools), hence no closure.
-  cd "$kernel"
-  private_apt download "$(kernel_package)"
-  dpkg-deb -x ./*.deb .
+  debian_unpack "$kernel" "$kernel_release" "$(kernel_package | cut -d ' ' -f 1)"
 }
 
 # linux-image-cloud-amd64 only depends on the package of the moment.
-kernel_package() {
-  private_apt install --simulate -t "$kernel_release" linux-image-cloud-amd64 | awk '$1 == "Inst" && $2 ~ /^linux-image-[0-9]/ {print $2; exit}'
+kernel_package() { debian_resolve "$kernel_release" linux-image-cloud-amd64 | grep '^linux-image-[0-9]'; }
+
+# lz4 is left out, because only the build uses it.
+resolve() {
+  debian_resolve "$debian_release" busybox-static e2fsprogs
+  kernel_package
 }
 
 add_modules() { # <root of the initramfs>
@@ -92,33 +94,19 @@ assemble() {
   mkdir "$belay_staging/guest"
   unpacked "$belay_staging"/kernel/boot/vmlinuz-* >"$belay_staging/guest/vmlinux"
   cp "$belay_staging"/kernel/boot/vmlinuz-* "$belay_staging/guest/vmlinuz"
-  chmod 755 "$belay_staging/guest"
   # The same bytes from the same parts: names in order, no times, no owners.
   find "$root" -exec touch -h -d @0 {} +
   (cd "$root" && find . -print0 | LC_ALL=C sort -z | cpio -0 -o -H newc -R 0:0 --reproducible --quiet) \
     >"$belay_staging/guest/initrd"
 }
 
-make_guest() {
+fetch() {
+  "$here/../setup/packages.sh"
   unpack
   assemble
+  resolve | awk 'NR == FNR { used[$1]; next } $1 in used' - "$belay_staging"/{tools,kernel}/packages.txt \
+    >"$belay_staging/guest/packages.txt"
+  make_current "$belay_staging/guest" guest
 }
 
-main() {
-  local key place
-  key=$(cat "$here/build.sh" "$here/init" "$here/guestd.c" | sha256sum | cut -c 1-12)
-  place=$belay_cache/guest-$key
-  if [ ! -e "$place/initrd" ]; then
-    [ "${1:-}" != --found ] || return 0
-    "$here/../setup/packages.sh"
-    lock debian
-    if [ ! -e "$place/initrd" ]; then
-      staging
-      quietly "building the test guest" "$belay_cache/guest.log" make_guest
-      publish "$belay_staging/guest" "$place"
-    fi
-  fi
-  printf '%s\n' "$place"
-}
-
-main "$@"
+cached "guest-$(cat "$here/build.sh" "$here/init" "$here/guestd.c" | sha256sum | cut -c 1-12)" "the test guest" "$@"

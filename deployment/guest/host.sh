@@ -18,6 +18,7 @@ make_host() {
   echo alpha >"$root/etc/hostname"
   echo '127.0.0.1 localhost alpha' >"$root/etc/hosts"
   mkdir "$root/payload" "$host"
+  installed_packages "$root" >"$host/packages.txt"
   chroot "$root" systemctl enable test-network test-command
   chroot "$root" systemctl mask getty@tty1 serial-getty@ttyS0 getty-static ldconfig systemd-firstboot e2scrub_reap \
     {apt-daily,apt-daily-upgrade,dpkg-db-backup,e2scrub_all,fstrim}.timer

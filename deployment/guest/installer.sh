@@ -9,12 +9,8 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 version=13 # that of $debian_release
 
 unpack() { # <folder>
-  local deb
-  mkdir "$1"
-  cd "$1"
   debian_update
-  private_apt download -t "$debian_release" "debian-installer-$version-netboot-amd64" shim-signed grub-efi-amd64-signed
-  for deb in ./*.deb; do dpkg-deb -x "$deb" .; done
+  debian_unpack "$1" "$debian_release" "debian-installer-$version-netboot-amd64" shim-signed grub-efi-amd64-signed
 }
 
 make_medium() {
@@ -23,6 +19,7 @@ make_medium() {
   unpack "$parts"
   mkdir -p "$tree"/{install,.disk,boot/grub} "$belay_staging/medium"
   cp "$parts/usr/lib/debian-installer/images/$version/amd64/text/debian-installer/amd64"/{linux,initrd.gz} "$tree/install/"
+  cp "$parts/packages.txt" "$belay_staging/medium/"
   echo "Debian's installer" >"$tree/.disk/info" # GRUB knows its medium by this file
   printf '%s\n' 'set timeout=0' 'insmod all_video' 'menuentry "Install" {' '  linux /install/linux --- quiet' \
     '  initrd /install/initrd.gz' '}' >"$tree/boot/grub/grub.cfg"

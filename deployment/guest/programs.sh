@@ -23,6 +23,7 @@ make_guest() {
     --customize-hook='chroot "$1" env LC_ALL=C.UTF-8 /tmp/setup' --customize-hook='rm "$1/tmp/setup"' \
     "$release" "$root" "$(debian_mirror)"
   mkdir "$guest"
+  installed_packages "$root" >"$guest/packages.txt"
   cp "$root"/boot/vmlinuz-* "$guest/vmlinuz"
   cp "$root"/boot/initrd.img-* "$guest/initrd"
   head -c 8M "$guest/vmlinuz" >"$guest/parcel" # for clients to copy to the guest

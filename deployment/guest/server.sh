@@ -42,6 +42,7 @@ make_guest() {
   make_root "$root"
   make_loaders "$root" "$belay_staging/loaders"
   mkdir "$guest"
+  installed_packages "$root" >"$guest/packages.txt"
   cp "$root/root/.ssh/id_ed25519" "$guest/key"
   truncate -s $((1 + loaders_mib + root_mib + 1))M "$guest/disk"
   printf '%s\n' 'label: gpt' "start=1MiB, size=${loaders_mib}MiB, type=uefi" "size=${root_mib}MiB, type=linux" |

@@ -7,7 +7,8 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 
 main() {
   local key place
-  key=$(cat "$here"/*.[ch] "$here/build.sh" | sha256sum | cut -c 1-12)
+  # It is linked statically, so an update of libc needs a new build.
+  key=$({ cat "$here"/*.[ch] "$here/build.sh" && { installed_packages / libc6-dev 2>/dev/null || true; }; } | sha256sum | cut -c 1-12)
   place=$belay_cache/leash-$key
   if [ ! -x "$place/belay-leash" ]; then
     "$here/../setup/packages.sh"

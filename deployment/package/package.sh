@@ -92,7 +92,7 @@ make_clock() {
 add_wg() {
   local wg
   wg=$("$root/deployment/setup/wg.sh")
-  cp "$wg"/{wg.bin,copyright} "$home/tools/"
+  cp "$wg"/{wg.bin,copyright,packages.txt} "$home/tools/"
   install -m 755 "$root/deployment/package/wg" "$home/tools/"
   "$home/tools/wg" --version
 }
@@ -106,8 +106,9 @@ copy_parts() {
   cp -a "${qemu%/bin/*}" "$home/qemu"
   name_qemu >"$home/qemu/build"
   cp "$leash" "$home/leash"
+  installed_packages / libc6-dev >"$home/packages.txt" # linked into the watchdog
   cp "${leash%/*}/belay-seek.so" "$home/"
-  cp "$guest"/{vmlinux,vmlinuz,initrd} "$home/guest/"
+  cp "$guest"/{vmlinux,vmlinuz,initrd,packages.txt} "$home/guest/"
   sed "s|/opt/belay|/usr/lib/belay|g" "$root/deployment/package/vm.yaml" >"$home/guest/vm.yaml"
   cp -r "$root/target/lib" "$home/lib"
   install -m 755 "$root/belay" "$root/deployment/package/make-token" "$home/"
@@ -189,6 +190,7 @@ make_stage() {
   echo "$deb_version" >"$home/version"
   sed -n 's/.* int NEWEST = \([0-9]*\);/\1/p' "$root/actors/src/main/java/dev/belay/cluster/ClusterVersion.java" >"$home/speaks"
   [ -s "$home/speaks" ] || die "cannot find NEWEST in ClusterVersion.java"
+  quietly "writing the SBOM" "$log" "$root/deployment/package/sbom.sh" "$home"
   chmod -R u+rwX,go+rX,go-w "$stage"
   settle_times
   quietly "building the Java AOT caches" "$log" train

@@ -1,36 +1,40 @@
 #!/usr/bin/env bash
-# Prints the home of a JDK 25 or newer: JAVA_HOME, one under /usr/lib/jvm, the one that `javac` on the
-# PATH belongs to, or else Debian's, fetched into the cache.
+# Prints the home of a JDK: JAVA_HOME if it is new enough, an installed one of the tested version, or else Debian's, fetched
+# into the cache.
+#
+# usage: jdk.sh [--refresh]
 set -euo pipefail
 # shellcheck source-path=SCRIPTDIR source=lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-needed=25
-private=$belay_cache/jdk-$needed-1 # the last number counts changes to this recipe
+needed=$(tested_series jdk)
+recipe=jdk-$needed-2 # the last number counts changes to this recipe
+packages=("openjdk-$needed-jdk-headless" patchelf)
 
-# Reads the version without starting Java, which would take longer than all else here.
 is_usable() { # <home>
-  local version
-  [ -x "$1/bin/javac" ] && [ -r "$1/release" ] || return 1
-  version=$(sed -n 's/^JAVA_VERSION="\([0-9]*\).*/\1/p' "$1/release")
-  [ "${version:-0}" -ge "$needed" ]
+  [ -x "$1/bin/javac" ] && [ -r "$1/release" ] && at_least "$(jdk_version "$1")" "$needed"
 }
 
-find_one() {
-  local home javac
+installed_jdk() {
+  local home javac untested=
+  if is_usable "${JAVA_HOME:-/none}"; then
+    echo "$JAVA_HOME"
+    return
+  fi
   javac=$(command -v javac) && javac=$(readlink -f "$javac")
-  for home in "${JAVA_HOME:-/none}" /usr/lib/jvm/*"$needed"* /usr/lib/jvm/* "${javac%/bin/javac}" "$private"; do
-    if is_usable "$home"; then
-      printf '%s\n' "$home"
+  for home in /usr/lib/jvm/*"$needed"* /usr/lib/jvm/* "${javac%/bin/javac}"; do
+    is_usable "$home" || continue
+    if is_tested jdk "$(jdk_version "$home")"; then
+      echo "$home"
       return
     fi
+    untested=$home
   done
-  return 1
+  # An untested version is used only where no other can be fetched.
+  [ -n "$untested" ] && ! command -v apt-get >/dev/null && echo "$untested"
 }
 
-unpack() {
-  debian_closure "$belay_staging" "$debian_release" "openjdk-$needed-jdk-headless" patchelf
-}
+resolve() { debian_resolve "$debian_release" "${packages[@]}"; }
 
 # Debian keeps a JDK's settings under /etc; here they belong into its own folder. The certificates stay the
 # system's: Maven's package brings them.
@@ -47,8 +51,8 @@ settle() {
 # Gives the JDK's programs the libc that it was built with when the system's is too old for it: their own
 # loader and its libraries beside them. (Running java *through* the loader, as for QEMU, would not do: it
 # looks for its home at /proc/self/exe.)
-bind() {
-  local home=$1 libraries=usr/lib/x86_64-linux-gnu program
+bind() { # <home> <its final path>
+  local home=$1 private=$2 libraries=usr/lib/x86_64-linux-gnu program
   "$home/bin/java" -version 2>/dev/null && return
   mkdir "$home/libc"
   cp -a "$belay_staging/$libraries"/*.so* "$home/libc/"
@@ -59,27 +63,48 @@ bind() {
   done
 }
 
-make_private() {
-  local home=$belay_staging/usr/lib/jvm/java-$needed-openjdk-amd64
-  quietly "fetching JDK $needed (420 MB)" "$belay_cache/jdk.log" unpack
-  settle "$home"
-  bind "$home"
-  publish "$home" "$private"
-  "$private/bin/java" -version 2>/dev/null || {
-    rm -rf "$private"
-    die "please install JDK $needed or newer and set JAVA_HOME (Debian's JDK does not run on this system)"
-  }
+fetch() {
+  local name private home=$belay_staging/usr/lib/jvm/java-$needed-openjdk-amd64
+  command -v apt-get >/dev/null || die "please install JDK $needed and set JAVA_HOME"
+  debian_closure "$belay_staging" "$debian_release" "${packages[@]}"
+  cp "$belay_staging/packages.txt" "$home/"
+  name=jdk-$(jdk_version "$home")
+  private=$(cache_path "$home" "$name")
+  if [ ! -d "$private" ]; then
+    settle "$home"
+    bind "$home" "$private"
+    # It runs only from its final path, and must not become current unless it does.
+    publish "$home" "$private"
+    "$private/bin/java" -version || {
+      rm -rf "$private"
+      die "please install JDK $needed and set JAVA_HOME (Debian's JDK does not run on this system)"
+    }
+  fi
+  make_current "$private" "$name"
+}
+
+# Packages bundle a runtime from the installed JDK, which only its owner can update.
+warn_if_outdated() { # <home>
+  local version newest
+  debian_update
+  version=$(jdk_version "$1")
+  newest=$(resolve | sed -n "s/^${packages[0]} \([0-9.]*\).*/\1/p")
+  at_least "$version" "$newest" ||
+    warn "$1 is JDK $version and may lack the security fixes of $newest. Update it, or set JAVA_HOME"
 }
 
 main() {
-  find_one && return
-  command -v apt-get >/dev/null || die "please install JDK $needed or newer and set JAVA_HOME"
-  lock debian
-  if ! find_one; then
-    staging
-    make_private
-    printf '%s\n' "$private"
+  local home
+  if [ "${1:-}" != --refresh ]; then
+    home=$(installed_jdk) || home=$(cached "$recipe" "JDK $needed (420 MB)")
+    warn_if_untested jdk "$(jdk_version "$home")" JAVA_HOME
+    echo "$home"
+  elif home=$(installed_jdk); then
+    lock debian
+    quietly "checking the JDK for updates" "$belay_cache/jdk.log" warn_if_outdated "$home"
+  else
+    cached "$recipe" "the JDK" --refresh
   fi
 }
 
-main
+main "$@"

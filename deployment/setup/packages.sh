@@ -20,6 +20,7 @@ flock util-linux
 mvn maven
 npm npm
 unzip unzip
+mkfs.ext4 e2fsprogs
 LIST
   # A static libc to link the leash and the guest's programs with.
   echo "/usr/include/stdio.h libc6-dev"
@@ -39,9 +40,12 @@ missing() {
 }
 
 install_them() {
-  export DEBIAN_FRONTEND=noninteractive
+  # Ubuntu's needrestart would restart unrelated services.
+  export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
   # A name server or a mirror may be away for half a minute: apt waits longer before each try.
   local apt=(apt-get -q -y -o Acquire::Retries=6 --no-install-recommends)
+  # A cloud image installs updates after its first boot.
+  apt+=(-o DPkg::Lock::Timeout=600)
   # The package lists may be missing or old; ask for new ones only then.
   "${apt[@]}" install "$@" && return
   "${apt[@]}" update

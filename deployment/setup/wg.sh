@@ -1,23 +1,22 @@
 #!/usr/bin/env bash
-# Prints the directory with Debian's wg and its copyright file, for Belay's packages. Downloads them once.
+# Prints the directory with Debian's wg (wg.bin), its copyright file and packages.txt, for Belay's packages.
+#
+# usage: wg.sh [--refresh]
 set -euo pipefail
-here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 # shellcheck source-path=SCRIPTDIR source=lib.sh
-. "$here/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-home=$belay_cache/wg-$debian_release-1
+recipe=wg-2 # The number counts changes to this recipe.
+
+resolve() { debian_resolve "$debian_release" wireguard-tools; }
 
 fetch() {
   local all=$belay_staging/all
-  debian_closure "$all" "$debian_release" wireguard-tools
+  debian_update
+  debian_unpack "$all" "$debian_release" wireguard-tools
   install -D "$all/usr/bin/wg" "$belay_staging/wg/wg.bin"
-  cp "$all/usr/share/doc/wireguard-tools/copyright" "$belay_staging/wg/"
-  publish "$belay_staging/wg" "$home"
+  cp "$all"/{usr/share/doc/wireguard-tools/copyright,packages.txt} "$belay_staging/wg/"
+  make_current "$belay_staging/wg" wg
 }
 
-if [ ! -d "$home" ]; then
-  lock debian
-  staging
-  [ -d "$home" ] || quietly "fetching wg" "$belay_cache/wg.log" fetch
-fi
-echo "$home"
+cached $recipe wg "$@"

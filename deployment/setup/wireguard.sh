@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # Prints a program that does WireGuard's work, for labs on machines whose kernel cannot. That of Debian 12 loses packets under
 # load, so a newer one is taken from Debian 13, unpacked into the cache.
+#
+# usage: wireguard.sh [--private | --refresh]      --private: always the cached copy, beside its copyright and packages.txt
 set -euo pipefail
 # shellcheck source-path=SCRIPTDIR source=lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 needed=0.0.20230223
-private=$belay_cache/wireguard-go-1 # the number counts changes to this recipe
+recipe=wireguard-go-2 # the number counts changes to this recipe
 
 system_program() {
   local version
@@ -15,22 +17,17 @@ system_program() {
   at_least "${version:-0}" "$needed" && command -v wireguard-go
 }
 
-unpack() { debian_closure "$belay_staging" "$debian_release" wireguard-go; }
+resolve() { debian_resolve "$debian_release" wireguard-go; }
 
-main() {
-  ! system_program || return 0
-  if [ ! -x "$private/wireguard-go" ]; then
-    lock debian
-    if [ ! -x "$private/wireguard-go" ]; then
-      staging
-      quietly "fetching wireguard-go (2 MB)" "$belay_cache/wireguard.log" unpack
-      mkdir "$belay_staging/made"
-      cp "$belay_staging/usr/bin/wireguard-go" "$belay_staging/usr/share/doc/wireguard-go/copyright" "$belay_staging/made"
-      "$belay_staging/made/wireguard-go" --version >/dev/null || die "wireguard-go of Debian $debian_release does not run here"
-      publish "$belay_staging/made" "$private"
-    fi
-  fi
-  printf '%s\n' "$private/wireguard-go"
+fetch() {
+  local copy=$belay_staging/copy
+  debian_update
+  debian_unpack "$belay_staging" "$debian_release" wireguard-go
+  mkdir "$copy"
+  cp "$belay_staging"/{usr/bin/wireguard-go,usr/share/doc/wireguard-go/copyright,packages.txt} "$copy"
+  "$copy/wireguard-go" --version || die "wireguard-go of Debian $debian_release does not run here"
+  make_current "$copy" wireguard-go
 }
 
-main "$@"
+[ $# -gt 0 ] || ! system_program || exit 0
+cached $recipe wireguard-go "$@" | sed 's|$|/wireguard-go|'
