@@ -76,11 +76,11 @@ publish() { # <folder> <place>
 # Whether dotted version $1 is at least $2.
 at_least() { [ "$(printf '%s\n%s\n' "$1" "$2" | sort -V | head -n 1)" = "$2" ]; }
 
-# shellcheck source-path=SCRIPTDIR source=versions.sh
+# shellcheck source=deployment/setup/versions.sh
 . "$belay_setup/versions.sh"
-# shellcheck source-path=SCRIPTDIR source=debian.sh
+# shellcheck source=deployment/setup/debian.sh
 . "$belay_setup/debian.sh"
-# shellcheck source-path=SCRIPTDIR source=mirror.sh
+# shellcheck source=deployment/setup/mirror.sh
 . "$belay_setup/mirror.sh"
-# shellcheck source-path=SCRIPTDIR source=cache.sh
+# shellcheck source=deployment/setup/cache.sh
 . "$belay_setup/cache.sh"
