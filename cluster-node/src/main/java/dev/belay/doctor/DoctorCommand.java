@@ -110,6 +110,9 @@ public final class DoctorCommand implements Callable<Integer> {
             checks.add(bridges);
             checks.add(new BridgeFirewall(bridges::outward));
             checks.add(new Memory(plan.memoryMiB()));
+            checks.add(new TestedVersions(Optional.of(installation)));
+        } else {
+            checks.add(new TestedVersions(Optional.empty()));
         }
         checks.add(new Disks(settings.dataDir(), settings.disksDir()));
         checks.add(new Clock());

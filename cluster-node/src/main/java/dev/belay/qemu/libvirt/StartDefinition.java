@@ -74,8 +74,9 @@ public final class StartDefinition {
                                 "-chardev",
                                 "socket,id=qmp0,path=%s/qemu.qmp,server=on,wait=off"
                                         .formatted(directory.path()),
-                                "-mon",
-                                "chardev=qmp0,mode=control"),
+                                // QEMU 11.1 deprecates -mon, and older versions lack its successor.
+                                "-qmp",
+                                "chardev:qmp0"),
                         arguments.stream())
                 .forEach(word -> line.add("qemu:arg").set("value", word));
         return this;

@@ -95,6 +95,16 @@ class DefinitionTest {
     }
 
     @Test
+    void aStartUsesTheMonitorOptionThatEveryQemuVersionSupports() {
+        assertThat(
+                        new StartDefinition(spec(XML.formatted("")), StartDirectory.next())
+                                .onQemu(List.of("tap0"), List.of())
+                                .xml())
+                .containsSubsequence("-qmp", "chardev:qmp0")
+                .doesNotContain("-mon");
+    }
+
+    @Test
     void pathsStayTextInAReleasedDefinition() {
         var odd = "/srv/'\"/><x>&";
         assertThat(

@@ -1,0 +1,31 @@
+package dev.belay.decision;
+
+import java.util.Arrays;
+import java.util.regex.Pattern;
+
+/** Compares QEMU versions such as {@code 11.1.3}. */
+public final class QemuVersions {
+    private static final Pattern VERSION = Pattern.compile("\\d{1,9}\\.\\d{1,9}\\.\\d{1,9}");
+
+    private QemuVersions() {}
+
+    /** Returns false if either version is malformed. */
+    public static boolean isNewer(String version, String than) {
+        return VERSION.matcher(version).matches()
+                && VERSION.matcher(than).matches()
+                && Arrays.compare(numbers(version), numbers(than)) > 0;
+    }
+
+    /** Whether they differ at most in the patch level. */
+    public static boolean isSameSeries(String one, String other) {
+        return series(one).equals(series(other));
+    }
+
+    private static String series(String version) {
+        return version.replaceFirst("\\.\\d+$", "");
+    }
+
+    private static int[] numbers(String version) {
+        return Arrays.stream(version.split("\\.", -1)).mapToInt(Integer::parseInt).toArray();
+    }
+}
