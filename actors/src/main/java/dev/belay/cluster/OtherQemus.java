@@ -35,4 +35,9 @@ public interface OtherQemus {
      * answer, or is too old to know. Blocks for a second at most.
      */
     Optional<String> of(RunRight replica);
+
+    /** Like {@link #of}, for the versioned machine type. Requires cluster version 4. */
+    default Optional<String> machineType(RunRight replica) {
+        return Optional.empty();
+    }
 }

@@ -46,4 +46,9 @@ public interface QemuBuilds {
 
     /** That of a VM; empty: it does not run here, or in a QEMU without a name. */
     Optional<String> of(VmName vm, Epoch epoch);
+
+    /** Returns a VM's versioned machine type, or empty if Belay's QEMU does not run it here. */
+    default Optional<String> machineType(VmName vm, Epoch epoch) {
+        return Optional.empty();
+    }
 }

@@ -19,6 +19,7 @@ import java.util.stream.Stream;
 public final class QemusOfOthers implements OtherQemus {
     private static final String ASK = Lifeline.VERSION + " qemus";
     private static final String ASK_ONE = Lifeline.VERSION + " qemu ";
+    private static final String ASK_MACHINE = Lifeline.VERSION + " machine ";
     private static final String NOTHING = "-";
 
     /** More would not fit into one line. */
@@ -61,12 +62,17 @@ public final class QemusOfOthers implements OtherQemus {
 
     @Override
     public Optional<String> of(RunRight replica) {
-        return directory.node(replica.server()).flatMap(node -> ask(node, replica));
+        return directory.node(replica.server()).flatMap(node -> ask(node, ASK_ONE, replica));
     }
 
-    private Optional<String> ask(NodeDirectory.Node node, RunRight replica) {
+    @Override
+    public Optional<String> machineType(RunRight replica) {
+        return directory.node(replica.server()).flatMap(node -> ask(node, ASK_MACHINE, replica));
+    }
+
+    private Optional<String> ask(NodeDirectory.Node node, String prefix, RunRight replica) {
         try {
-            var question = ASK_ONE + replica.vm() + " " + replica.epoch().value();
+            var question = prefix + replica.vm() + " " + replica.epoch().value();
             var words = AskingOthers.answer(node, port, question).split(" ");
             return words.length == 3 && question.startsWith(words[0] + " " + words[1] + " ")
                     ? Optional.of(words[2]).filter(build -> !build.equals(NOTHING))
@@ -88,7 +94,7 @@ public final class QemusOfOthers implements OtherQemus {
     }
 
     static boolean isAsked(String line) {
-        return line.equals(ASK) || line.startsWith(ASK_ONE);
+        return line.equals(ASK) || line.startsWith(ASK_ONE) || line.startsWith(ASK_MACHINE);
     }
 
     /** This server's answer to a line that {@link #isAsked}. */
@@ -98,12 +104,14 @@ public final class QemusOfOthers implements OtherQemus {
         }
         var words = line.split(" ");
         if (words.length != 4) {
-            return Lifeline.VERSION + " refused expected 'qemu VM EPOCH'";
+            return Lifeline.VERSION + " refused expected '%s VM EPOCH'".formatted(words[1]);
         }
         try {
-            return ASK_ONE
-                    + own.of(new VmName(words[2]), new Epoch(Long.parseLong(words[3])))
-                            .orElse(NOTHING);
+            var vm = new VmName(words[2]);
+            var epoch = new Epoch(Long.parseLong(words[3]));
+            return line.startsWith(ASK_MACHINE)
+                    ? ASK_MACHINE + own.machineType(vm, epoch).orElse(NOTHING)
+                    : ASK_ONE + own.of(vm, epoch).orElse(NOTHING);
         } catch (IllegalArgumentException _) {
             return Lifeline.VERSION + " refused not a VM and its epoch";
         }

@@ -36,6 +36,11 @@ class QemusOfOthersTest {
         public Optional<String> of(VmName vm, Epoch epoch) {
             return running.stream().filter(_ -> epoch.equals(WEB.epoch())).findFirst();
         }
+
+        @Override
+        public Optional<String> machineType(VmName vm, Epoch epoch) {
+            return of(vm, epoch).map(_ -> "pc-q35-11.1");
+        }
     }
 
     @Test
@@ -65,6 +70,7 @@ class QemusOfOthersTest {
             assertThat(others.areRunning("11.1.3-a")).isTrue();
             assertThat(others.areRunning("11.1.4-b")).isFalse();
             assertThat(others.of(WEB)).contains("11.1.3-a");
+            assertThat(others.machineType(WEB)).contains("pc-q35-11.1");
             assertThat(
                             others.of(
                                     new RunRight(

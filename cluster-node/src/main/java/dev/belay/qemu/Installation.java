@@ -39,16 +39,16 @@ public final class Installation {
     private static final Pattern WHOLE_VERSION = Pattern.compile("version (\\d+\\.\\d+\\.\\d+)");
 
     private final QemuSettings settings;
+    private final String machine;
 
     /** What each build says of its machine types. */
-    private final ConcurrentMap<QemuBuild, String> machines = new ConcurrentHashMap<>();
+    private final ConcurrentMap<QemuBuild, String> machines;
 
-    private final ConcurrentMap<QemuBuild, Tool.Result> versions = new ConcurrentHashMap<>();
+    private final ConcurrentMap<QemuBuild, Tool.Result> versions;
 
-    private final ConcurrentMap<Platform, GuestCpu> cpus = new ConcurrentHashMap<>();
-    private final ConcurrentMap<Map.Entry<Platform, String>, List<String>> models =
-            new ConcurrentHashMap<>();
-    private final ConcurrentMap<QemuBuild, Boolean> sandboxes = new ConcurrentHashMap<>();
+    private final ConcurrentMap<Platform, GuestCpu> cpus;
+    private final ConcurrentMap<Map.Entry<Platform, String>, List<String>> models;
+    private final ConcurrentMap<QemuBuild, Boolean> sandboxes;
     private final UsableAccelerator accelerator;
 
     /** What a guest's CPU depends on and can change while the node runs, as by modprobe. */
@@ -57,6 +57,28 @@ public final class Installation {
     public Installation(QemuSettings settings) {
         this.settings = settings;
         this.accelerator = new UsableAccelerator(settings);
+        this.machine = settings.machine();
+        this.machines = new ConcurrentHashMap<>();
+        this.versions = new ConcurrentHashMap<>();
+        this.cpus = new ConcurrentHashMap<>();
+        this.models = new ConcurrentHashMap<>();
+        this.sandboxes = new ConcurrentHashMap<>();
+    }
+
+    private Installation(Installation original, String machine) {
+        this.settings = original.settings;
+        this.accelerator = original.accelerator;
+        this.machine = machine;
+        this.machines = original.machines;
+        this.versions = original.versions;
+        this.cpus = original.cpus;
+        this.models = original.models;
+        this.sandboxes = original.sandboxes;
+    }
+
+    /** Returns this QEMU with a running VM's machine type. Both share their cached probes. */
+    Installation withMachineType(String type) {
+        return new Installation(this, type);
     }
 
     /** Quick. */
@@ -300,7 +322,7 @@ public final class Installation {
      */
     String machineType(Firmware firmware) {
         var system = settings.system();
-        var wished = machine(settings.machine(), firmware);
+        var wished = machine(machine, firmware);
         var all =
                 machines.computeIfAbsent(
                         build(),

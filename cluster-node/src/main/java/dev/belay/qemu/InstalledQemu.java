@@ -177,7 +177,12 @@ final class InstalledQemu {
         var waits = folders.counterpart(secondary, spec.firmware());
         var settings = folders.forNew().settings();
         var runs = version(new PairQmp(replica.right(), replica::qmp));
-        if (!runs.equals(waits.version())) {
+        var cpu = QemuCommand.cpu(settings, spec);
+        boolean isCompatible =
+                purpose == PairPurpose.MIGRATION
+                        ? QemuFolders.canMigrate(runs, waits.version(), cpu)
+                        : runs.equals(waits.version());
+        if (!isCompatible) {
             throw new HypervisorException(
                     "%s is still running on QEMU %s but the other server has %s, %s"
                             .formatted(replica.right().vm(), runs, waits.version(), then),
@@ -194,10 +199,7 @@ final class InstalledQemu {
                             .formatted(replica.right(), pid),
                     false);
         }
-        otherMachine(
-                        line,
-                        QemuCommand.machine(settings, waits.machine(), spec),
-                        QemuCommand.cpu(settings, spec))
+        otherMachine(line, QemuCommand.machine(settings, waits.machine(), spec), cpu)
                 .ifPresent(other -> {
                     throw new HypervisorException(
                             "%s is still running with %s %s"

@@ -2,11 +2,15 @@ package dev.belay.qemu;
 
 import dev.belay.cluster.OtherQemus;
 import dev.belay.cluster.QemuBuilds;
+import dev.belay.decision.QemuVersions;
 import dev.belay.model.Epoch;
 import dev.belay.model.Firmware;
+import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
 import dev.belay.qemu.replica.Manifest;
+import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Remains;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.HypervisorException;
@@ -22,14 +26,16 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.IntSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
  * The QEMUs that Belay's packages keep side by side on this server, each build in a folder {@code
  * qemu-BUILD} that never changes. A VM starts in the newest one that all servers have, so that each
- * of them can take its second copy, and that starts in the one in which the VM runs. A QEMU from
- * elsewhere has no name, and is the only one here.
+ * of them can take its second copy, and that starts in the one in which the VM runs. A live
+ * migration moves the VM to the newest one. A QEMU from elsewhere has no name, and is the only one
+ * here.
  */
 final class QemuFolders implements QemuBuilds {
     private static final String PREFIX = "qemu-";
@@ -37,6 +43,10 @@ final class QemuFolders implements QemuBuilds {
     /** A file in the folder, which is as old as the first package that brought this build. */
     private static final String MARK = "build";
 
+    /** Older nodes do not report machine types, and refuse to migrate to another version. */
+    private static final int UPGRADES_SINCE = 4;
+
+    private final IntSupplier clusterVersion;
     private final Installation own;
     private final OtherQemus others;
     private final KnownReplicas replicas;
@@ -45,7 +55,12 @@ final class QemuFolders implements QemuBuilds {
     /**
      * @param own the newest that this node's version of Belay knows
      */
-    QemuFolders(Installation own, OtherQemus others, KnownReplicas replicas) {
+    QemuFolders(
+            Installation own,
+            OtherQemus others,
+            KnownReplicas replicas,
+            IntSupplier clusterVersion) {
+        this.clusterVersion = clusterVersion;
         this.own = own;
         this.others = others;
         this.replicas = replicas;
@@ -60,12 +75,48 @@ final class QemuFolders implements QemuBuilds {
                 .orElse(own);
     }
 
-    /**
-     * The QEMU for what is to go on with a VM that runs on another server, or beside it: the same
-     * as there. Blocks.
-     */
-    Installation like(RunRight primary) {
+    /** Returns the QEMU for a mirror, secondary or migration target of a remote VM. Blocks. */
+    Installation forPeerOf(RunRight primary, PairPurpose purpose, VmSpec spec) {
+        var newest = forNew();
+        if (purpose == PairPurpose.MIRROR) {
+            return newest;
+        }
         var runs = others.of(primary);
+        var machine = remoteMachineType(primary);
+        boolean upgrades =
+                purpose == PairPurpose.MIGRATION
+                        && machine.isPresent()
+                        && runs.filter(build -> isUpgrade(build, newest, spec)).isPresent();
+        var qemu = upgrades ? newest : sameBuild(primary, runs);
+        return machine.map(qemu::withMachineType).orElse(qemu);
+    }
+
+    private boolean isUpgrade(String from, Installation to, VmSpec spec) {
+        var newestFirst = usable();
+        int source = newestFirst.indexOf(from);
+        int target = buildOf(to.settings().system()).map(newestFirst::indexOf).orElse(0);
+        return (source < 0 || target < source)
+                && canMigrate(version(from), to.version(), QemuCommand.cpu(to.settings(), spec));
+    }
+
+    /**
+     * Whether a guest can migrate between these QEMU versions. Its machine type pins the features
+     * of a named CPU model, but "host" and "max" get whatever each release supports.
+     */
+    static boolean canMigrate(String from, String to, String cpu) {
+        return from.equals(to)
+                || (QemuVersions.isNewer(to, from)
+                        && (QemuVersions.isSameSeries(from, to)
+                                || !cpu.matches("(host|max)(,.*)?")));
+    }
+
+    private Optional<String> remoteMachineType(RunRight replica) {
+        return clusterVersion.getAsInt() < UPGRADES_SINCE
+                ? Optional.empty()
+                : others.machineType(replica);
+    }
+
+    private Installation sameBuild(RunRight primary, Optional<String> runs) {
         var here = runs.isEmpty() ? Optional.of(forNew()) : find(runs.get());
         return here.or(() ->
                         Optional.of(forNew())
@@ -87,7 +138,7 @@ final class QemuFolders implements QemuBuilds {
         var here = waits.flatMap(this::find).orElseGet(this::forNew);
         return new Counterpart(
                 waits.map(QemuFolders::version).orElseGet(here::version),
-                here.machineType(firmware));
+                remoteMachineType(secondary).orElseGet(() -> here.machineType(firmware)));
     }
 
     /**
@@ -158,18 +209,28 @@ final class QemuFolders implements QemuBuilds {
         return replicas.find(vm, epoch).filter(Replica::isThere).flatMap(QemuFolders::build);
     }
 
-    /** A replica's leash was told by which path to start QEMU. A copy of disks alone has none. */
+    @Override
+    public Optional<String> machineType(VmName vm, Epoch epoch) {
+        return replicas.find(vm, epoch)
+                .filter(Replica::isThere)
+                .flatMap(replica -> argumentAfter("-machine", replica))
+                .map(option -> option.split(",", 2)[0]);
+    }
+
     private static Optional<String> build(Replica replica) {
+        return argumentAfter("--", replica).map(Path::of).flatMap(QemuFolders::buildOf);
+    }
+
+    /** The watchdog's arguments end with QEMU's command line. A mirror has no QEMU. */
+    private static Optional<String> argumentAfter(String option, Replica replica) {
         return replica.manifest()
                 .qemu()
                 .map(Manifest.Leashed::leash)
-                .flatMap(leash -> {
-                    var words = Remains.arguments(Path.of("/proc/" + leash.pid()));
-                    int program = words.indexOf("--") + 1;
-                    return program > 0 && program < words.size()
-                            ? buildOf(Path.of(words.get(program)))
-                            : Optional.empty();
-                });
+                .flatMap(leash ->
+                        Remains.arguments(Path.of("/proc/" + leash.pid())).stream()
+                                .dropWhile(argument -> !argument.equals(option))
+                                .skip(1)
+                                .findFirst());
     }
 
     private static Optional<String> buildOf(Path program) {

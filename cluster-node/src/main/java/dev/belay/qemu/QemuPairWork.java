@@ -86,10 +86,7 @@ final class QemuPairWork implements PairWork {
                                     attempt,
                                     spec,
                                     taps,
-                                    () ->
-                                            purpose == PairPurpose.MIRROR
-                                                    ? shared.qemus().forNew()
-                                                    : shared.qemus().like(primary),
+                                    () -> shared.qemus().forPeerOf(primary, purpose, spec),
                                     start -> start.runSecond(purpose, primary, past));
                     if (replica.status().pairRole() instanceof PairRole.Alone) {
                         pairs.adopt(replica);
@@ -131,7 +128,7 @@ final class QemuPairWork implements PairWork {
             shared.specCheck().refuseUnfit(shared.legs().withoutSpentImages(spec));
             replica.record(replica.manifest().withSpec(spec));
             mirror.waitsAt(
-                    starts.startOf(replica, attempt, shared.qemus().like(primary))
+                    starts.startOf(replica, attempt, shared.qemus().forPeerOf(primary, purpose, spec))
                             .besideMirror(shared.names().taps(spec)));
         } else {
             // First: once the address says "mirror", nobody looks for a guest beside it any more.

@@ -49,7 +49,7 @@ record SharedParts(
                 new GrantedLeases(settings.killBudget()),
                 new VmWork(),
                 replicas,
-                new QemuFolders(installation, others, replicas),
+                new QemuFolders(installation, others, replicas, clusterVersion),
                 ConcurrentHashMap.newKeySet(),
                 new ServerImages(settings),
                 new Confinement(settings, clusterVersion),

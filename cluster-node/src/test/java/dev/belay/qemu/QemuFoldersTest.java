@@ -6,9 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.belay.cluster.OtherQemus;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
+import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -32,6 +34,7 @@ class QemuFoldersTest {
 
     private Set<String> everywhere = Set.of("11.1.3-a", "11.1.4-b", "11.2.0-c");
     private Optional<String> there = Optional.empty();
+    private int clusterVersion = 4;
 
     private void install(String build, int second) throws IOException {
         var folder = dir.resolve("qemu-" + build);
@@ -65,8 +68,13 @@ class QemuFoldersTest {
                     public Optional<String> of(RunRight replica) {
                         return there;
                     }
+
+                    @Override
+                    public Optional<String> machineType(RunRight replica) {
+                        return Optional.of("pc-i440fx-11.1");
+                    }
                 },
-                new KnownReplicas());
+                new KnownReplicas(), () -> clusterVersion);
     }
 
     @Test
@@ -97,22 +105,22 @@ class QemuFoldersTest {
     void whatGoesOnWithAVmStartsInItsBuildOrIsRefused() throws IOException {
         install("11.1.3-a", 1);
         install("11.2.0-c", 3);
-        assertThat(folders("11.2.0-c").like(ELSEWHERE).version())
+        assertThat(peer(PairPurpose.LOCKSTEP).version())
                 .as("nobody says")
                 .isEqualTo("11.2.0");
 
         there = Optional.of("11.1.3-a");
-        assertThat(folders("11.2.0-c").like(ELSEWHERE).version()).isEqualTo("11.1.3");
+        assertThat(peer(PairPurpose.LOCKSTEP).version()).isEqualTo("11.1.3");
         assertThat(folders("11.2.0-c").isNeeded("11.1.3-a")).isTrue();
 
         there = Optional.of("11.2.0-other");
-        assertThat(folders("11.2.0-c").like(ELSEWHERE).version())
+        assertThat(peer(PairPurpose.LOCKSTEP).version())
                 .as("the same version, built anew")
                 .isEqualTo("11.2.0");
 
         for (var unknown : List.of("11.1.2-gone", "../../etc", "11.1.3-a/bin")) {
             there = Optional.of(unknown);
-            assertThatThrownBy(() -> folders("11.2.0-c").like(ELSEWHERE))
+            assertThatThrownBy(() -> peer(PairPurpose.LOCKSTEP))
                     .isInstanceOf(HypervisorException.class)
                     .hasMessageContaining("no longer installed")
                     .hasMessageContaining("Stop and start");
@@ -120,10 +128,46 @@ class QemuFoldersTest {
     }
 
     @Test
+    void aMigrationUpgradesQemuOnceTheUpdateIsFinal() throws IOException {
+        install("11.1.3-a", 1);
+        install("11.2.0-c", 3);
+        there = Optional.of("11.1.2-gone");
+        assertThat(peer(PairPurpose.MIGRATION).version()).isEqualTo("11.2.0");
+        there = Optional.of("11.1.3-a");
+        assertThat(peer(PairPurpose.MIGRATION).version()).isEqualTo("11.2.0");
+
+        clusterVersion = 3;
+        assertThat(peer(PairPurpose.MIGRATION).version()).isEqualTo("11.1.3");
+    }
+
+    @Test
+    void aMigrationNeverDowngradesQemu() throws IOException {
+        install("11.2.0-old", 1);
+        install("11.2.0-c", 3);
+        everywhere = Set.of("11.2.0-old");
+        there = Optional.of("11.2.0-c");
+        assertThat(peer(PairPurpose.MIGRATION).settings().system().toString()).contains("11.2.0-c");
+
+        there = Optional.of("11.10.0-d");
+        assertThatThrownBy(() -> peer(PairPurpose.MIGRATION)).hasMessageContaining("11.10.0-d");
+    }
+
+    @Test
+    void aGuestWithTheHostCpuMigratesOnlyToPatchReleases() {
+        assertThat(QemuFolders.canMigrate("11.1.3", "11.1.4", "host")).isTrue();
+        assertThat(QemuFolders.canMigrate("11.1.3", "11.2.0", "host,pmu=off")).isFalse();
+        assertThat(QemuFolders.canMigrate("11.1.3", "11.2.0", "EPYC")).isTrue();
+    }
+
+    private Installation peer(PairPurpose purpose) {
+        return folders("11.2.0-c").forPeerOf(ELSEWHERE, purpose, VmSpec.of(ELSEWHERE.vm(), 16));
+    }
+
+    @Test
     void aQemuFromElsewhereIsTheOnlyOne() throws IOException {
         install("11.1.3-a", 1);
         var own = new Installation(NoQemu.in(dir, Optional.empty()));
-        var folders = new QemuFolders(own, OtherQemus.NONE, new KnownReplicas());
+        var folders = new QemuFolders(own, OtherQemus.NONE, new KnownReplicas(), () -> clusterVersion);
 
         assertThat(folders.usable()).isEmpty();
         assertThat(folders.forNew()).isSameAs(own);

@@ -18,6 +18,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.BootClock;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.QemuSettingsBuilder;
 import dev.belay.replica.PairRole;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -32,6 +33,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Two servers with two builds of QEMU in folders, as Belay's packages leave them. Guests without a
@@ -43,6 +46,7 @@ class SameBuildTest {
     private static final Incarnation LIFE = new Incarnation(1);
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");
+    private static final String OLD_MACHINE = "pc-i440fx-10.0";
 
     @TempDir private Path dir = Path.of("");
 
@@ -60,13 +64,14 @@ class SameBuildTest {
         var real = QemuLab.settings(dir.resolve("a"), "alpha", "BELAY_QEMU");
         var version = new Installation(real).version();
         old = version + "-old";
-        fresh = version + "-new";
+        // The source takes the target's version from this name.
+        fresh = version + "9-new";
         for (var server : List.of("a", "b")) {
             install(real, server, old, 1);
             install(real, server, fresh, 2);
         }
-        alpha = Optional.of(open("a", ALPHA, () -> bravo));
-        bravo = Optional.of(open("b", BRAVO, () -> alpha));
+        alpha = Optional.of(open("a", ALPHA, OLD_MACHINE, () -> bravo));
+        bravo = Optional.of(open("b", BRAVO, "pc", () -> alpha));
     }
 
     private void install(QemuSettings real, String server, String build, int second)
@@ -86,10 +91,14 @@ class SameBuildTest {
         Optional<QemuHypervisor> server();
     }
 
-    private QemuHypervisor open(String server, ServerName name, Other other) throws IOException {
+    private QemuHypervisor open(String server, ServerName name, String machine, Other other)
+            throws IOException {
+        var settings = QemuLab.settings(dir.resolve(server), name.value(), "BELAY_QEMU");
         var hypervisor =
                 new QemuHypervisor(
-                        QemuLab.settings(dir.resolve(server), name.value(), "BELAY_QEMU")
+                        QemuSettingsBuilder.builder(settings)
+                                .machine(machine)
+                                .build()
                                 .withProgramsIn(
                                         dir.resolve(server).resolve("qemu-" + fresh + "/bin")),
                         new OtherQemus() {
@@ -107,6 +116,11 @@ class SameBuildTest {
                             public Optional<String> of(RunRight replica) {
                                 return other.server().flatMap(one -> build(one, replica));
                             }
+
+                            @Override
+                            public Optional<String> machineType(RunRight replica) {
+                                return other.server().flatMap(one -> machine(one, replica));
+                            }
                         },
                         () -> ClusterVersion.NEWEST);
         hypervisor.replicas().extend(LIFE, BootClock.nanos() + Duration.ofSeconds(100).toNanos());
@@ -115,6 +129,10 @@ class SameBuildTest {
 
     private static Optional<String> build(QemuHypervisor on, RunRight replica) {
         return on.look().qemuBuilds().of(replica.vm(), replica.epoch());
+    }
+
+    private static Optional<String> machine(QemuHypervisor on, RunRight replica) {
+        return on.look().qemuBuilds().machineType(replica.vm(), replica.epoch());
     }
 
     @AfterEach
@@ -158,6 +176,36 @@ class SameBuildTest {
                         assertThat(status.pairRole()).isInstanceOf(PairRole.Primary.class))
                 .hasSize(1);
         assertThat(one.look().qemuBuilds().running()).containsExactlyInAnyOrder(old, fresh);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aMigrationMovesAVmToTheNewerBuildAndKeepsItsMachineType(boolean overMirror) {
+        var source = alpha.orElseThrow();
+        var target = bravo.orElseThrow();
+        var spec = spec("web").withLevel(Level.COMPONENT);
+        var first = new RunRight(spec.name(), new Epoch(1), ALPHA, LIFE);
+        var second = new RunRight(spec.name(), new Epoch(2), BRAVO, LIFE);
+        get(source.replicas().start(first, spec, Past.NONE));
+        assertThat(build(source, first)).contains(old);
+        if (overMirror) {
+            sync(first, second, PairPurpose.MIRROR, spec);
+            get(source.pairs().borrowDisks(first, second));
+        }
+
+        allHaveFresh = true;
+        sync(first, second, PairPurpose.MIGRATION, spec);
+        get(target.pairs().goSolo(second, first));
+
+        assertThat(build(target, second)).contains(fresh);
+        assertThat(machine(target, second)).contains(OLD_MACHINE);
+    }
+
+    private void sync(RunRight first, RunRight second, PairPurpose purpose, VmSpec spec) {
+        var target = bravo.orElseThrow().pairs();
+        var address = get(target.prepareSecondary(second, first, purpose, spec, Past.RAN));
+        get(alpha.orElseThrow().pairs().raise(first, second, address, (_, _) -> {}));
+        get(target.inLockstep(second, first));
     }
 
     private static VmSpec spec(String name) {

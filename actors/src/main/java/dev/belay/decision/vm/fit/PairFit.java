@@ -3,6 +3,7 @@ package dev.belay.decision.vm.fit;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
 import dev.belay.decision.CpuIdentity;
+import dev.belay.decision.QemuVersions;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerExplanation;
@@ -202,7 +203,7 @@ public final class PairFit {
                 .or(() ->
                         purpose == PairPurpose.MIRROR
                                 ? Optional.empty()
-                                : unlike(spec, first, second))
+                                : unlike(spec, purpose, first, second))
                 .map(why -> new Refusal(second.name(), why, false));
     }
 
@@ -216,7 +217,8 @@ public final class PairFit {
         return purpose == PairPurpose.LOCKSTEP ? server.qemu().get().unproven() : Optional.empty();
     }
 
-    private static Optional<String> unlike(VmSpec spec, ServerView first, ServerView second) {
+    private static Optional<String> unlike(
+            VmSpec spec, PairPurpose purpose, ServerView first, ServerView second) {
         var one = first.qemu().orElseThrow();
         var other = second.qemu().orElseThrow();
         if (spec.adopted().isPresent()) {
@@ -232,12 +234,21 @@ public final class PairFit {
                             "has other CPU features than %s, and the VM uses the host's CPU (choose a named CPU model in libvirt)"
                                     .formatted(first.name()));
         }
-        if (!one.version().equals(other.version())) {
+        boolean isMigration = purpose == PairPurpose.MIGRATION;
+        boolean isUpgrade = isMigration && QemuVersions.isNewer(other.version(), one.version());
+        if (!isUpgrade && !one.version().equals(other.version())) {
             return Optional.of(
-                    "has QEMU %s but %s has %s, and the versions must match"
-                            .formatted(other.version(), first.name(), one.version()));
+                    "has QEMU %s but %s has %s, and %s"
+                            .formatted(
+                                    other.version(),
+                                    first.name(),
+                                    one.version(),
+                                    isMigration
+                                            ? "a VM cannot migrate to an older version"
+                                            : "the versions must match"));
         }
-        if (!one.machine().equals(other.machine())) {
+        // A newer QEMU has a newer default type, but the VM keeps its own.
+        if (!isUpgrade && !one.machine().equals(other.machine())) {
             return Optional.of(
                     "uses machine type %s but %s uses %s, and the types must match (belay.qemu.machine)"
                             .formatted(other.machine(), first.name(), one.machine()));

@@ -83,6 +83,18 @@ class PairFitTest {
     }
 
     @Test
+    void aNewerQemuAcceptsAMigrationButNoSecondary() {
+        var spec = VmSpec.of(new VmName("web"), 64);
+        var next = new Qemu("11.2.0", "pc-i440fx-11.2", "kvm", QEMU.cpu(), Optional.empty());
+        var older = view(ALPHA, I2, 8192);
+        var newer = view(BETA, I1, 8192, next);
+
+        assertThat(PairFit.second(spec, PairPurpose.MIGRATION, older, newer)).isEmpty();
+        assertThat(PairFit.second(spec, PairPurpose.MIGRATION, newer, older)).isPresent();
+        assertThat(PairFit.second(spec, PairPurpose.LOCKSTEP, older, newer)).isPresent();
+    }
+
+    @Test
     void aServerWithAnotherQemuGetsItsDisksMeanwhile() {
         assertThat(looks(RUNNING, view(ALPHA, I2, 8192), view(BETA, I1, 8192, OTHER_QEMU)))
                 .isEqualTo(
