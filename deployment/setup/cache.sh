@@ -17,6 +17,7 @@ cached() { # <recipe> <description> [--found | --refresh]
     lock debian
     staging
     [ -d "$current" ] || quietly "fetching $2" "$log" fetch
+    rm -rf "$belay_staging" # Bash may skip the EXIT trap in a command substitution.
   elif [ "${3:-}" = --refresh ]; then
     # Without the security archive, a refresh would undo fixes.
     # shellcheck disable=SC2034 # debian_update reads it.

@@ -100,6 +100,7 @@ class SetupScriptsTest {
     void anUntestedQemuIsNamedByItsVersionAndCausesAWarning() throws IOException {
         assertThat(run("add_qemu trixie-backports 99.0.0; \"$belay_setup/qemu.sh\" --private"))
                 .contains("/qemu-99.0.0-", "QEMU 99.0.0 is untested");
+        assertThat(dir.resolve("cache")).isDirectoryNotContaining("glob:**/.making.*");
     }
 
     @Test
