@@ -5,10 +5,7 @@ import dev.belay.http.Limits;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.RequestRate;
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
 import java.security.SecureRandom;
-import java.util.Base64;
 import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -17,8 +14,8 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
-import org.bouncycastle.crypto.generators.Argon2BytesGenerator;
-import org.bouncycastle.crypto.params.Argon2Parameters;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Passwords as Argon2id hashes. Each takes 19 MiB, of the 160 that a node has, so there is one at a
@@ -28,14 +25,8 @@ final class Passwords {
     static final int SHORTEST = 8;
     static final int LONGEST = 200;
 
-    private static final int MEMORY_KIB = 19 * 1024;
-    private static final int TURNS = 2;
-    private static final int BYTES = 32;
-    private static final int SALT = 16;
+    private static final Logger LOG = LoggerFactory.getLogger(Passwords.class);
     private static final int WAITING = 10;
-
-    private static final Secret NOBODYS =
-            new Secret(text(new byte[SALT]) + "$" + text(new byte[BYTES]));
 
     private static final SecureRandom RANDOM = new SecureRandom();
 
@@ -67,11 +58,11 @@ final class Passwords {
         return one;
     }
 
-    static CompletionStage<Secret> hashed(String password) {
+    static CompletionStage<Secret> hashed(String password, int clusterVersion) {
         return inTurn(() -> {
-            var salt = new byte[SALT];
+            var salt = new byte[PasswordHash.SALT_BYTES];
             RANDOM.nextBytes(salt);
-            return new Secret(text(salt) + "$" + text(hash(password, salt)));
+            return new Secret(PasswordHash.create(password, salt, clusterVersion));
         });
     }
 
@@ -82,10 +73,12 @@ final class Passwords {
      */
     static CompletionStage<Boolean> isRight(String password, Optional<Secret> kept) {
         return inTurn(() -> {
-            var parts = kept.orElse(NOBODYS).hash().split("\\$");
-            var hash = hash(password, Base64.getDecoder().decode(parts[0]));
-            return MessageDigest.isEqual(hash, Base64.getDecoder().decode(parts[1]))
-                    && kept.isPresent();
+            var hash = kept.map(Secret::hash).flatMap(PasswordHash::parse);
+            if (kept.isPresent() && hash.isEmpty()) {
+                LOG.warn(
+                        "A login failed because the stored password hash is malformed or too expensive. Reset the password: belay user reset <name>");
+            }
+            return hash.orElse(PasswordHash.DUMMY).matches(password) && hash.isPresent();
         });
     }
 
@@ -105,24 +98,5 @@ final class Passwords {
                 Code.TOO_MANY_REQUESTS,
                 "This node is handling too many logins. Nothing was changed.",
                 "Try again in a few seconds, or use another node.");
-    }
-
-    private static byte[] hash(String password, byte[] salt) {
-        var generator = new Argon2BytesGenerator();
-        generator.init(
-                new Argon2Parameters.Builder(Argon2Parameters.ARGON2_id)
-                        .withVersion(Argon2Parameters.ARGON2_VERSION_13)
-                        .withMemoryAsKB(MEMORY_KIB)
-                        .withIterations(TURNS)
-                        .withParallelism(1)
-                        .withSalt(salt)
-                        .build());
-        var hash = new byte[BYTES];
-        generator.generateBytes(password.getBytes(StandardCharsets.UTF_8), hash);
-        return hash;
-    }
-
-    private static String text(byte[] bytes) {
-        return Base64.getEncoder().encodeToString(bytes);
     }
 }

@@ -1,5 +1,6 @@
 package dev.belay.feature.access;
 
+import dev.belay.admin.ClusterReader;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Accounts.User;
@@ -49,6 +50,7 @@ public final class SessionResource implements Resource {
             CompletableFuture.completedFuture(Accounts.NEW);
 
     private final AccountStore store;
+    private final ClusterReader reader;
     private final Carrier carrier;
     private final Gate gate;
     private final Authenticator callers;
@@ -57,6 +59,7 @@ public final class SessionResource implements Resource {
 
     SessionResource(ApiContext api, AccountStore store) {
         this.store = store;
+        this.reader = api.reader();
         this.carrier = api.carrier();
         this.gate = api.endpoint().gate();
         this.callers = new Authenticator(gate, store, Clock.systemUTC());
@@ -180,7 +183,7 @@ public final class SessionResource implements Resource {
                     "This invitation code has already been used, is more than a day old, or is not valid for this cluster. Nothing was changed.",
                     "If you have already set a password, log in with it. Otherwise, ask an admin for a new code: belay user add.");
         }
-        return Passwords.hashed(attempt.password())
+        return Passwords.hashed(attempt.password(), reader.version())
                 .thenCompose(password ->
                         carry(
                                 user.get().name(),
@@ -241,7 +244,7 @@ public final class SessionResource implements Resource {
                                 .orElse(""));
         return checked(caller.name(), address, change.password())
                 .thenCompose(old ->
-                        Passwords.hashed(change.newPassword())
+                        Passwords.hashed(change.newPassword(), reader.version())
                                 .thenCompose(hash ->
                                         carry(
                                                 caller.name(),

@@ -1,0 +1,120 @@
+package dev.belay.feature.access;
+
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.util.Base64;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import org.bouncycastle.crypto.generators.Argon2BytesGenerator;
+import org.bouncycastle.crypto.params.Argon2Parameters;
+
+/** An Argon2id hash with its salt and cost, and the two text formats that store it. */
+final class PasswordHash {
+    static final int SALT_BYTES = 16;
+    private static final int HASH_BYTES = 32;
+
+    /** The first cluster version in which all nodes read PHC strings. */
+    private static final int PHC_SINCE = 4;
+
+    /** The cost of new PHC strings. It can rise up to {@link #MAX_COST}. */
+    private static final Cost COST = new Cost(19 * 1024, 2, 1);
+
+    /** The legacy format, {@code salt$hash}, implies this cost, so it must never change. */
+    private static final Cost LEGACY_COST = new Cost(19 * 1024, 2, 1);
+
+    /** A stored hash must not exhaust the node's heap or stall other logins. */
+    private static final Cost MAX_COST = new Cost(48 * 1024, 10, 4);
+
+    private static final Pattern PHC =
+            Pattern.compile(
+                    "\\$argon2id\\$v=19\\$m=([1-9]\\d{0,8}),t=([1-9]\\d{0,8}),p=([1-9]\\d{0,2})\\$([A-Za-z0-9+/]{11,64})\\$([A-Za-z0-9+/]{22,86})");
+    private static final Pattern LEGACY =
+            Pattern.compile("([A-Za-z0-9+/]{22})==\\$([A-Za-z0-9+/]{43})=");
+
+    /** Takes as long to compare as a real hash. */
+    static final PasswordHash DUMMY =
+            new PasswordHash(COST, new byte[SALT_BYTES], new byte[HASH_BYTES]);
+
+    private record Cost(int memoryKiB, int iterations, int lanes) {
+        boolean isSupported() {
+            return memoryKiB >= 8 * lanes
+                    && memoryKiB <= MAX_COST.memoryKiB()
+                    && iterations <= MAX_COST.iterations()
+                    && lanes <= MAX_COST.lanes();
+        }
+    }
+
+    private final Cost cost;
+    private final byte[] salt;
+    private final byte[] hash;
+
+    private PasswordHash(Cost cost, byte[] salt, byte[] hash) {
+        this.cost = cost;
+        this.salt = salt;
+        this.hash = hash;
+    }
+
+    /** Hashes a password in the newest format that all nodes of this cluster version can verify. */
+    static String create(String password, byte[] salt, int clusterVersion) {
+        var base64 = Base64.getEncoder();
+        if (clusterVersion < PHC_SINCE) {
+            return base64.encodeToString(salt)
+                    + "$"
+                    + base64.encodeToString(derive(password, salt, LEGACY_COST, HASH_BYTES));
+        }
+        var unpadded = base64.withoutPadding();
+        return "$argon2id$v=19$m=%s,t=%s,p=%s$%s$%s"
+                .formatted(
+                        COST.memoryKiB(),
+                        COST.iterations(),
+                        COST.lanes(),
+                        unpadded.encodeToString(salt),
+                        unpadded.encodeToString(derive(password, salt, COST, HASH_BYTES)));
+    }
+
+    /** Returns empty if the text is malformed or its cost is out of bounds. */
+    static Optional<PasswordHash> parse(String text) {
+        var legacy = LEGACY.matcher(text);
+        if (legacy.matches()) {
+            return decode(LEGACY_COST, legacy.group(1), legacy.group(2));
+        }
+        var phc = PHC.matcher(text);
+        if (!phc.matches()) {
+            return Optional.empty();
+        }
+        var cost =
+                new Cost(
+                        Integer.parseInt(phc.group(1)),
+                        Integer.parseInt(phc.group(2)),
+                        Integer.parseInt(phc.group(3)));
+        return cost.isSupported() ? decode(cost, phc.group(4), phc.group(5)) : Optional.empty();
+    }
+
+    private static Optional<PasswordHash> decode(Cost cost, String salt, String hash) {
+        var base64 = Base64.getDecoder();
+        try {
+            return Optional.of(new PasswordHash(cost, base64.decode(salt), base64.decode(hash)));
+        } catch (IllegalArgumentException _) {
+            return Optional.empty();
+        }
+    }
+
+    boolean matches(String password) {
+        return MessageDigest.isEqual(derive(password, salt, cost, hash.length), hash);
+    }
+
+    private static byte[] derive(String password, byte[] salt, Cost cost, int length) {
+        var generator = new Argon2BytesGenerator();
+        generator.init(
+                new Argon2Parameters.Builder(Argon2Parameters.ARGON2_id)
+                        .withVersion(Argon2Parameters.ARGON2_VERSION_13)
+                        .withMemoryAsKB(cost.memoryKiB())
+                        .withIterations(cost.iterations())
+                        .withParallelism(cost.lanes())
+                        .withSalt(salt)
+                        .build());
+        var hash = new byte[length];
+        generator.generateBytes(password.getBytes(StandardCharsets.UTF_8), hash);
+        return hash;
+    }
+}

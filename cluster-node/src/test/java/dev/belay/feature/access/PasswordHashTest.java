@@ -1,0 +1,79 @@
+package dev.belay.feature.access;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.access.Secret;
+import java.util.Base64;
+import java.util.Optional;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class PasswordHashTest {
+    private static final String PASSWORD = "correct horse";
+
+    /** Written by release 0.3.0. */
+    private static final String LEGACY = "Lp1T8txWv5nMcFt5BeMNzA==$HTNXm/xuysC+9ag9DzDhnNHwOhkh2863xxb82082VLo=";
+
+    /** Written by libargon2, with a different cost, salt length and hash length. */
+    private static final String REFERENCE = "$argon2id$v=19$m=64,t=3,p=2$ZXhhbXBsZSBzYWx0$867k7Hwl1dIlVInK3PS6FYktgf9EyRFv";
+
+    private static byte[] salt() {
+        return Base64.getDecoder().decode(LEGACY.substring(0, LEGACY.indexOf('$')));
+    }
+
+    @Test
+    void theLegacyFormatIsWrittenBeforeClusterVersion4() {
+        assertThat(PasswordHash.create(PASSWORD, salt(), 3)).isEqualTo(LEGACY);
+    }
+
+    @Test
+    void clusterVersion4WritesPhcStrings() {
+        assertThat(PasswordHash.create(PASSWORD, salt(), 4))
+                .isEqualTo("$argon2id$v=19$m=19456,t=2,p=1$" + LEGACY.replace("=", ""));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {LEGACY, REFERENCE})
+    void aHashIsVerifiedWithItsOwnCost(String stored) {
+        var hash = PasswordHash.parse(stored).orElseThrow();
+
+        assertThat(hash.matches(PASSWORD)).isTrue();
+        assertThat(hash.matches(PASSWORD + "s")).isFalse();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "49152,10,4,true", "8,1,1,true", "49153,1,1,false", "64,11,1,false", "64,1,5,false",
+        "15,1,2,false", "64,0,1,false", "64,1,0,false", "4294967360,1,1,false"
+    })
+    void theCostIsBounded(long memory, int iterations, int lanes, boolean isAccepted) {
+        var text = REFERENCE.replace("m=64,t=3,p=2", "m=%s,t=%s,p=%s".formatted(memory, iterations, lanes));
+
+        assertThat(PasswordHash.parse(text).isPresent()).isEqualTo(isAccepted);
+    }
+
+    @Test
+    void aHashWithACharacterAddedOrRemovedNeverMatches() {
+        var random = new Random(1);
+        for (int i = 0; i < 300; i++) {
+            var text = new StringBuilder(REFERENCE);
+            int at = random.nextInt(text.length());
+            if (random.nextBoolean()) {
+                text.deleteCharAt(at);
+            } else {
+                text.insert(at, (char) random.nextInt(128));
+            }
+            assertThat(PasswordHash.parse(text.toString()).filter(hash -> hash.matches(PASSWORD)))
+                    .as("%s", text)
+                    .isEmpty();
+        }
+    }
+
+    @Test
+    void aMalformedHashFailsTheLogin() {
+        assertThat(Passwords.isRight("", Optional.of(new Secret("$"))).toCompletableFuture().join()).isFalse();
+    }
+}
