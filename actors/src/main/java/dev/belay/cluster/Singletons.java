@@ -5,6 +5,9 @@ import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.AccessLife;
 import dev.belay.decision.access.Accounts;
+import dev.belay.decision.access.RevokedSessions;
+import dev.belay.decision.access.RevokedSessions.RevokeSession;
+import dev.belay.decision.access.RevokedSessions.SessionRevoked;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.BackupPlanLife;
@@ -84,9 +87,18 @@ public final class Singletons {
                     BackupPlans.NEW,
                     BackupPlanLife::decide,
                     BackupPlanLife::apply);
+    public static final Singleton<RevokeSession, SessionRevoked, RevokedSessions> REVOKED_SESSIONS =
+            new Singleton<>(
+                    SHARED_REGION,
+                    "sessions",
+                    SessionRevoked.class,
+                    RevokedSessions.NONE,
+                    RevokedSessions::decide,
+                    RevokedSessions::apply,
+                    revoked -> revoked.sessions().size() + " revoked sessions");
 
     public static final List<Singleton<?, ?, ?>> ALL =
-            List.of(MEMBERS, ACCOUNTS, ENCRYPTION, IMAGES, DRILLS, BACKUPS);
+            List.of(MEMBERS, ACCOUNTS, ENCRYPTION, IMAGES, DRILLS, BACKUPS, REVOKED_SESSIONS);
 
     private final Map<String, Object> states = new ConcurrentHashMap<>();
 

@@ -69,6 +69,10 @@ public record Caller(
                         new IllegalStateException("Request was not authenticated by Entrance"));
     }
 
+    public Caller until(Instant expiry) {
+        return new Caller(name, may, isRoot, from, with, Optional.of(expiry));
+    }
+
     public Caller at(String address) {
         return new Caller(name, may, isRoot, address, with, end);
     }

@@ -1,5 +1,8 @@
 package dev.belay.http;
 
+import dev.belay.decision.access.TokenSession;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
 import java.util.Map;
 import java.util.Optional;
 
@@ -22,18 +25,6 @@ public final class Gate {
     }
 
     /**
-     * Whether a request has the token, or the cookie that a page got for it.
-     *
-     * @param authorization the header of that name
-     * @param session the value of the cookie {@link #COOKIE}
-     */
-    public boolean isKnown(Optional<String> authorization, Optional<String> session) {
-        return isToken(authorization)
-                || session.filter(word -> token.filter(it -> it.isSession(word)).isPresent())
-                        .isPresent();
-    }
-
-    /**
      * Whether a request has the right token. Then no page of another site sent it: browsers never
      * add a token by themselves.
      */
@@ -48,9 +39,19 @@ public final class Gate {
                 .map(header -> header.substring(SCHEME.length()).strip());
     }
 
-    /** What a page that has sent the token gets for it; empty: nobody has to send one. */
-    public Optional<String> session() {
-        return token.map(Token::session);
+    /** Returns the signed cookie value for a session; empty if this node has no token. */
+    public Optional<String> cookie(TokenSession session) {
+        return token.map(it -> session.text() + "." + it.sign("session " + session.text()));
+    }
+
+    /** Returns the session of a correctly signed cookie. It may be expired or revoked. */
+    public Optional<TokenSession> session(String cookie) {
+        return TokenSession.parse(cookie.split("\\.", 2)[0])
+                .filter(session -> cookie(session).filter(signed -> isEqual(signed, cookie)).isPresent());
+    }
+
+    private static boolean isEqual(String expected, String actual) {
+        return MessageDigest.isEqual(expected.getBytes(StandardCharsets.UTF_8), actual.getBytes(StandardCharsets.UTF_8));
     }
 
     /**
@@ -71,7 +72,7 @@ public final class Gate {
                 : new Problem(
                         Problem.Code.UNAUTHORIZED,
                         "This node requires a token, but %s. Nothing was changed."
-                                .formatted(tried ? "the one sent is invalid" : "none was sent"),
+                                .formatted(tried ? "the one sent is invalid or the session has ended" : "none was sent"),
                         "The token is in the file set by belay.http.token-file on that node. Pass it with --token-file <file>, or send 'Authorization: Bearer <token>'.",
                         Map.of(ACCOUNTS, false));
     }

@@ -22,7 +22,6 @@ public final class Token {
     private static final Pattern FORM = Pattern.compile("[A-Za-z0-9._~+/-]{16,}=*");
 
     private static final String MAC = "HmacSHA256";
-    private static final byte[] SESSION = "session of a page".getBytes(StandardCharsets.US_ASCII);
 
     private final byte[] secret;
 
@@ -61,22 +60,14 @@ public final class Token {
         return MessageDigest.isEqual(word.getBytes(StandardCharsets.UTF_8), secret);
     }
 
-    /**
-     * What stands for the token in a browser's cookie. All nodes with the same token take it, and
-     * nobody learns the token from it.
-     */
-    String session() {
+    /** Returns a signature that every node with this token can verify. */
+    String sign(String text) {
         try {
             var mac = Mac.getInstance(MAC);
             mac.init(new SecretKeySpec(secret, MAC));
-            return HexFormat.of().formatHex(mac.doFinal(SESSION));
+            return HexFormat.of().formatHex(mac.doFinal(text.getBytes(StandardCharsets.UTF_8)));
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException("This JDK does not support " + MAC, e);
         }
-    }
-
-    boolean isSession(String word) {
-        return MessageDigest.isEqual(
-                word.getBytes(StandardCharsets.UTF_8), session().getBytes(StandardCharsets.UTF_8));
     }
 }

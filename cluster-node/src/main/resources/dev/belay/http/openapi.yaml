@@ -955,7 +955,7 @@ paths:
           application/json: {schema: {$ref: '#/components/schemas/Login'}}
           application/yaml: {schema: {$ref: '#/components/schemas/Login'}}
       responses:
-        '200': {description: 'Set-Cookie contains the session token, unless this node requires no login. Clients may also send it as a bearer token', content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}}
+        '200': {description: 'Set-Cookie contains the session token, unless this node requires no login. Clients may also send it as a bearer token, except for a session of the shared token, which works only as a cookie and lasts 12 hours', content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '409': {$ref: '#/components/responses/Conflict'}
@@ -970,7 +970,7 @@ paths:
       x-role: viewer
       summary: Log out
       responses:
-        '200': {description: The session is revoked, content: {application/json: {schema: {$ref: '#/components/schemas/Closed'}}}}
+        '200': {description: The session is revoked. API tokens and the shared token stay valid, content: {application/json: {schema: {$ref: '#/components/schemas/Closed'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '503': {$ref: '#/components/responses/Unavailable'}

@@ -58,6 +58,7 @@ import dev.belay.entity.Reply;
 import dev.belay.feature.access.AccessControl;
 import dev.belay.feature.access.AccessFeature;
 import dev.belay.feature.access.AccountStore;
+import dev.belay.feature.access.TokenSessions;
 import dev.belay.feature.adoption.AdoptionFeature;
 import dev.belay.feature.alert.AlertFeature;
 import dev.belay.feature.alert.Delivery;
@@ -98,6 +99,7 @@ import dev.belay.server.GuestStreams;
 import dev.belay.server.ServerDesk;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -162,7 +164,7 @@ public final class FakeAdmin
     /** So many requests are carried out, and their answers lost. */
     public final AtomicInteger lost = new AtomicInteger();
 
-    volatile int version = ClusterVersion.FIRST;
+    public volatile int version = ClusterVersion.FIRST;
     public volatile boolean betaIsOld;
     volatile boolean broken;
     public volatile boolean cutOff;
@@ -254,6 +256,14 @@ public final class FakeAdmin
     @Override
     public Accounts accounts() {
         return accountsRead.orElse(state(Singletons.ACCOUNTS));
+    }
+
+    /** Set this before the API is created. */
+    public TokenSessions tokenSessions = new TokenSessions(this, this, InstantSource.system(), Optional.empty());
+
+    @Override
+    public TokenSessions tokenSessions() {
+        return tokenSessions;
     }
 
     public volatile boolean knowsAccounts = true;

@@ -16,7 +16,8 @@ public final class AccessFeature {
         node.notices().add(() -> node.model().expiringTokens(Instant.now()));
         return new Feature(
                 api -> resources(api, accounts),
-                new PeriodicTask("known-accounts", "record that accounts exist", accounts::look));
+                new PeriodicTask("known-accounts", "record that accounts exist", accounts::look),
+                new PeriodicTask("revoked-sessions", "store logouts", accounts.tokenSessions()::sync));
     }
 
     public static List<Resource> resources(ApiContext api, AccountStore accounts) {

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -36,6 +37,7 @@ public final class AccountCache implements AccountStore {
     private final Runnable begin;
     private final Path file;
     private final Consumer<Boolean> told;
+    private final TokenSessions tokenSessions;
     private volatile boolean used;
 
     private volatile boolean ready;
@@ -51,6 +53,12 @@ public final class AccountCache implements AccountStore {
         this.file = node.settings().dataDir().resolve("has-accounts");
         this.told = told;
         this.used = Files.exists(file);
+        this.tokenSessions = new TokenSessions(node.reader(), node.entities(), InstantSource.system(), Optional.of(node.settings().dataDir().resolve("revoked-sessions")));
+    }
+
+    @Override
+    public TokenSessions tokenSessions() {
+        return tokenSessions;
     }
 
     @Override

@@ -10,6 +10,8 @@ import java.util.concurrent.CompletionStage;
 public interface AccountStore {
     Accounts accounts();
 
+    TokenSessions tokenSessions();
+
     /**
      * Whether this node has read the accounts. Until then it may take a cluster for an open one.
      */

@@ -1,6 +1,7 @@
 package dev.belay.feature.access;
 
 import dev.belay.decision.access.Accounts;
+import dev.belay.decision.access.TokenSession;
 import dev.belay.http.Caller;
 import dev.belay.http.Gate;
 import dev.belay.http.Peer;
@@ -28,6 +29,7 @@ final class Authenticator {
 
     private final Gate gate;
     private final Supplier<Accounts> accounts;
+    private final TokenSessions sessions;
     private final Clock clock;
 
     private final BooleanSupplier knows;
@@ -36,6 +38,7 @@ final class Authenticator {
         this.gate = gate;
         this.accounts = store::accounts;
         this.knows = store::knowsAccounts;
+        this.sessions = store.tokenSessions();
         this.clock = clock;
     }
 
@@ -51,14 +54,23 @@ final class Authenticator {
     private Optional<Caller> known(HttpRequest request) {
         var authorization = authorization(request);
         var cookie = SessionResource.of(request);
-        if (gate.isKnown(authorization, cookie)) {
+        if (gate.isToken(authorization)) {
             return Optional.of(Caller.WITH_TOKEN);
+        }
+        var session = tokenSession(request).filter(sessions::isActive);
+        if (session.isPresent()) {
+            return Optional.of(Caller.WITH_TOKEN.until(session.get().end()));
         }
         var known = accounts.get();
         return Stream.concat(Gate.word(authorization).stream(), cookie.stream())
                 .flatMap(word -> bearer(known, word).stream())
                 .findFirst()
                 .or(() -> withoutWord(request, known));
+    }
+
+    /** Returns the shared token's session in the request's cookie, even if it has ended. */
+    Optional<TokenSession> tokenSession(HttpRequest request) {
+        return SessionResource.of(request).flatMap(gate::session);
     }
 
     private Optional<Caller> bearer(Accounts known, String word) {
@@ -98,7 +110,7 @@ final class Authenticator {
     Problem refusal(HttpRequest request) {
         boolean tried =
                 authorization(request).isPresent() || SessionResource.of(request).isPresent();
-        return tried && !knows.getAsBoolean()
+        return tried && !knows.getAsBoolean() && tokenSession(request).isEmpty()
                 ? notYet()
                 : Gate.refusal(tried, accounts.get().areUsed());
     }

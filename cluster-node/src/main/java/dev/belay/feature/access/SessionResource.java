@@ -5,8 +5,11 @@ import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Accounts.User;
 import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RevokedSessions;
+import dev.belay.decision.access.RevokedSessions.RevokeSession;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.Secret;
+import dev.belay.decision.access.TokenSession;
 import dev.belay.http.Answers;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
@@ -125,12 +128,13 @@ public final class SessionResource implements Resource {
     private CompletionStage<HttpResponse> withToken(HttpRequest request) {
         var authorization = Authenticator.authorization(request);
         if (gate.isToken(authorization)) {
-            return opened(Caller.WITH_TOKEN, gate.session());
+            var session = store.tokenSessions().open();
+            return opened(Caller.WITH_TOKEN.until(session.end()), gate.cookie(session));
         }
         if (callers.isNoPage(request)) {
             return opened(callers.of(request).orElseThrow(), Gate.word(authorization));
         }
-        if (gate.session().isPresent() || store.accounts().areUsed()) {
+        if (!gate.isOpen() || store.accounts().areUsed()) {
             throw new ProblemException(callers.refusal(request));
         }
         return opened(Caller.ANYBODY, Optional.empty());
@@ -324,13 +328,18 @@ public final class SessionResource implements Resource {
                                 endpoint.tls().isPresent() ? "; Secure" : ""));
     }
 
-    /** Ends a login, or only takes the cookie away that stands for a token. */
+    /** Ends the session and deletes its cookie. Tokens themselves stay valid. */
     private CompletionStage<HttpResponse> close(HttpRequest request) {
         Query.of(request);
-        var word = Gate.word(Authenticator.authorization(request)).or(() -> of(request));
-        return word.map(it ->
-                        store.accounts().areUsed() ? logOut(Caller.of(request), it) : NOTHING_TO_DO)
-                .orElse(NOTHING_TO_DO)
+        var caller = Caller.of(request);
+        var session = callers.tokenSession(request);
+        var login =
+                Gate.word(Authenticator.authorization(request))
+                        .or(() -> of(request).filter(_ -> session.isEmpty()))
+                        .filter(_ -> store.accounts().areUsed());
+        CompletionStage<?> revoked =
+                session.isPresent() && store.tokenSessions().isActive(session.get()) ? revoke(caller, session.get()) : NOTHING_TO_DO;
+        return revoked.thenCompose(_ -> login.map(it -> logOut(caller, it)).orElse(NOTHING_TO_DO))
                 .thenApply(_ ->
                         Answers.json(200, Map.of("open", false))
                                 .addHeader(
@@ -338,6 +347,14 @@ public final class SessionResource implements Resource {
                                                 "Set-Cookie",
                                                 Gate.COOKIE
                                                         + "=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict")));
+    }
+
+    private CompletionStage<RevokedSessions> revoke(Caller caller, TokenSession session) {
+        var outcome = "The session has ended on this node, which keeps trying to inform the others";
+        return carrier.carry(
+                new Carrier.Wish("logout", "/api/v1/session", outcome, true),
+                store.tokenSessions().revoke(session, caller.asksFor(RevokeSession.class)),
+                Carrier.conflict(outcome + "."));
     }
 
     private CompletionStage<Accounts> logOut(Caller caller, String word) {

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cluster.JournalFeed.Entry;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RevokedSessions.SessionRevoked;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.drill.plan.DrillPlanEvent;
@@ -63,6 +64,7 @@ public record EventView(
             case ClusterEvent e -> Optional.of(e.at());
             case MembershipEvent e -> Optional.of(e.at());
             case AccessEvent e -> Optional.of(e.at());
+            case SessionRevoked e -> Optional.of(e.at());
             case Asked e -> Optional.of(e.at());
             case EncryptionEvent e -> Optional.of(e.at());
             case ImageEvent e -> Optional.of(e.at());

@@ -15,8 +15,12 @@ import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Allowance;
 import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RevokedSessions;
+import dev.belay.decision.access.RevokedSessions.RevokeSession;
+import dev.belay.decision.access.RevokedSessions.SessionRevoked;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.Secret;
+import dev.belay.decision.access.TokenSession;
 import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupPlanInput;
@@ -60,6 +64,7 @@ public final class DecisionTypes implements KryoTypes {
         serverEvents(registry);
         clusterTypes(registry);
         accessTypes(registry);
+        sessionTypes(registry);
         vmEvents(registry);
         pairEvents(registry);
         states(registry);
@@ -263,6 +268,14 @@ public final class DecisionTypes implements KryoTypes {
                 EncryptionInput.Close.class,
                 EncryptionInput.ForgetKey.class,
                 EncryptionEvent.NodeKeyForgotten.class);
+    }
+
+    private static void sessionTypes(Registry registry) {
+        registry.part(356, TokenSession.class);
+        registry.part(357, RevokeSession.class);
+        registry.persisted(358, "access.SessionRevoked/1", SessionRevoked.class);
+        registry.persisted(359, "access.state.RevokedSessions/1", RevokedSessions.class);
+        registry.since(4, TokenSession.class, RevokeSession.class, SessionRevoked.class, RevokedSessions.class);
     }
 
     private static void accessTypes(Registry registry) {

@@ -14,8 +14,11 @@ import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Allowance;
 import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RevokedSessions;
+import dev.belay.decision.access.RevokedSessions.SessionRevoked;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.Secret;
+import dev.belay.decision.access.TokenSession;
 import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupPlans;
@@ -255,6 +258,7 @@ class StoredTypesTest {
         samples.putAll(clusterSamples());
         samples.putAll(rosterSamples());
         samples.putAll(accessSamples());
+        samples.putAll(sessionSamples());
         samples.putAll(encryptionSamples());
         samples.putAll(imageSamples());
         samples.putAll(drillSamples());
@@ -424,6 +428,15 @@ class StoredTypesTest {
                                         Optional.of(pass),
                                         List.of(pass))),
                         List.of(new Accounts.Token(pass, may))));
+    }
+
+    private static Map<String, Object> sessionSamples() {
+        var session = new TokenSession("ab12", AT);
+        return Map.of(
+                "access.SessionRevoked/1",
+                new SessionRevoked(AT, session),
+                "access.state.RevokedSessions/1",
+                new RevokedSessions(List.of(session)));
     }
 
     private static Map<String, Object> imageSamples() {

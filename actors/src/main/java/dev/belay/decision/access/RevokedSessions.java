@@ -1,0 +1,52 @@
+package dev.belay.decision.access;
+
+import dev.belay.decision.Decision;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * The shared token's sessions that were logged out. Copies can be merged in any order.
+ *
+ * <p>A full list drops the session that expires first, and covers every session that expires no
+ * later than its last entry. Dropping an entry therefore never revives a session.
+ *
+ * @param sessions ordered by expiry, latest first
+ */
+public record RevokedSessions(List<TokenSession> sessions) {
+    public static final RevokedSessions NONE = new RevokedSessions(List.of());
+    static final int CAPACITY = 200;
+
+    public record RevokeSession(TokenSession session) {}
+
+    public record SessionRevoked(Instant at, TokenSession session) {}
+
+    public RevokedSessions {
+        sessions = List.copyOf(sessions);
+    }
+
+    public boolean covers(TokenSession session) {
+        return sessions.contains(session)
+                || (sessions.size() >= CAPACITY && !session.end().isAfter(sessions.getLast().end()));
+    }
+
+    public RevokedSessions with(List<TokenSession> more) {
+        return new RevokedSessions(
+                Stream.concat(sessions.stream(), more.stream())
+                        .distinct()
+                        .sorted(Comparator.comparing(TokenSession::end).reversed().thenComparing(TokenSession::id))
+                        .limit(CAPACITY)
+                        .toList());
+    }
+
+    public Decision<SessionRevoked, Void> decide(Instant at, RevokeSession input) {
+        return covers(input.session())
+                ? new Decision.Ignored<>("already revoked")
+                : new Decision.Accepted<>(List.of(new SessionRevoked(at, input.session())), List.of());
+    }
+
+    public RevokedSessions apply(SessionRevoked event) {
+        return with(List.of(event.session()));
+    }
+}

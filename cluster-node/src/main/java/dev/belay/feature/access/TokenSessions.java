@@ -1,0 +1,135 @@
+package dev.belay.feature.access;
+
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.EntityRequests;
+import dev.belay.cluster.Singletons;
+import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.RevokedSessions;
+import dev.belay.decision.access.RevokedSessions.RevokeSession;
+import dev.belay.decision.access.TokenSession;
+import dev.belay.entity.Reply;
+import dev.belay.os.DurableFile;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicReference;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Opens and revokes the shared token's browser sessions. Thread-safe.
+ *
+ * <p>Only logouts are stored, so logging in needs no quorum. Each node also keeps them in a file,
+ * for when the cluster log is unavailable or its version is too old.
+ */
+public final class TokenSessions {
+    private static final Logger LOG = LoggerFactory.getLogger(TokenSessions.class);
+    private static final Duration LIFETIME = Duration.ofHours(12);
+    private static final Duration MAX_CLOCK_SKEW = Duration.ofHours(1);
+
+    /** The first cluster version that replicates logouts. */
+    private static final int SINCE = 4;
+
+    private final ClusterReader reader;
+    private final EntityRequests entities;
+    private final InstantSource clock;
+    private final Optional<Path> file;
+    private final AtomicReference<RevokedSessions> revoked;
+    private RevokedSessions saved;
+
+    /**
+     * @param file empty to keep this node's copy in memory only
+     */
+    public TokenSessions(ClusterReader reader, EntityRequests entities, InstantSource clock, Optional<Path> file) {
+        this.reader = reader;
+        this.entities = entities;
+        this.clock = clock;
+        this.file = file;
+        saved = file.filter(Files::exists).map(TokenSessions::load).orElse(RevokedSessions.NONE);
+        revoked = new AtomicReference<>(saved);
+    }
+
+    TokenSession open() {
+        return new TokenSession(Secrets.token(), clock.instant().plus(LIFETIME).truncatedTo(ChronoUnit.SECONDS));
+    }
+
+    boolean isActive(TokenSession session) {
+        var now = clock.instant();
+        return session.end().isAfter(now)
+                && session.end().isBefore(now.plus(LIFETIME).plus(MAX_CLOCK_SKEW))
+                && !local().covers(session)
+                && !replicated().covers(session);
+    }
+
+    /** Ends a session on this node at once. If storing that fails, {@link #sync} retries. */
+    CompletionStage<Reply<RevokedSessions>> revoke(TokenSession session, Asked by) {
+        revoked.updateAndGet(known -> known.with(List.of(session)));
+        return CompletableFuture.runAsync(this::save, Thread::startVirtualThread)
+                .thenCompose(_ -> replicate(session, Optional.of(by)));
+    }
+
+    /** Exchanges logouts between this node's file and the cluster log. Blocks. */
+    void sync() {
+        var replicated = replicated();
+        revoked.updateAndGet(known -> known.with(replicated.sessions()));
+        try {
+            for (var session : local().sessions()) {
+                if (session.end().isAfter(clock.instant()) && !replicated.covers(session) && reader.isCurrent()) {
+                    replicate(session, Optional.empty()).toCompletableFuture().join();
+                }
+            }
+        } finally {
+            save();
+        }
+    }
+
+    private RevokedSessions local() {
+        return Objects.requireNonNull(revoked.get());
+    }
+
+    private RevokedSessions replicated() {
+        return reader.state(Singletons.REVOKED_SESSIONS);
+    }
+
+    private CompletionStage<Reply<RevokedSessions>> replicate(TokenSession session, Optional<Asked> by) {
+        return reader.version() < SINCE
+                ? CompletableFuture.completedFuture(new Reply.Done<>(local()))
+                : entities.request(Singletons.REVOKED_SESSIONS, new RevokeSession(session), by);
+    }
+
+    private synchronized void save() {
+        var current = local();
+        if (file.isEmpty() || current.equals(saved)) {
+            return;
+        }
+        try {
+            DurableFile.write(file.get(), String.join("\n", current.sessions().stream().map(TokenSession::text).toList()));
+            saved = current;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** A damaged file must not keep the node, and with it the VMs, from starting. */
+    private static RevokedSessions load(Path file) {
+        try {
+            return RevokedSessions.NONE.with(
+                    Files.readAllLines(file, StandardCharsets.ISO_8859_1).stream()
+                            .flatMap(line -> TokenSession.parse(line).stream())
+                            .toList());
+        } catch (IOException e) {
+            LOG.warn("Cannot read {}; only the logouts in the cluster log apply", file, e);
+            return RevokedSessions.NONE;
+        }
+    }
+}
