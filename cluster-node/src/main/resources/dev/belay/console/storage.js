@@ -18,7 +18,7 @@ export const needs = () => ({ tasks: 'tasks' });
 export const view = (/** @type {Page & {tasks: Task[]}} */ { overview, me, tasks }) => html`
   ${headline('quiet', '≡', 'Storage', 'ISOs and disk images are copied to all servers.')}
   <section id="images"><h2>Images</h2>
-    ${operatesAllVms(me) ? onServer(overview, html`<p class="actions">${uploadButton()} ${download()}</p>`) : nothing}
+    ${operatesAllVms(me) ? onServer(overview, html`<p class="actions">${uploadButton()} ${download(me)}</p>`) : nothing}
     ${uploadStatus()}
     ${currentTasks(tasks.filter((task) => ['addImage', 'uploadImage'].includes(task.operation)), me)}
     ${loaded('images', (/** @type {Image[]} */ images) => items(images.map((image) => imageItem(image, me)), 'No images yet.'))}
@@ -30,10 +30,18 @@ export const view = (/** @type {Page & {tasks: Task[]}} */ { overview, me, tasks
     items(disks.filter((file) => file.free).map((file) => orphanItem(file, me)), 'None. Disks of deleted or reverted VMs, and detached disks, appear here.'))}
   </section>`;
 
-const download = () => button('Download from URL', {
+const download = (/** @type {Session} */ me) => button('Download from URL', {
   title: 'Download an image', label: 'Download', text: 'The server downloads it by HTTP or HTTPS. You can leave this page.',
-  inputs: [{ label: 'URL', name: 'url', isRequired: true }, { label: 'Image name', name: 'name', placeholder: 'from the file name' }],
-  run: ({ url, name }) => send('PUT', `images/${encodeURIComponent(name || proposal(url) || 'image')}?${new URLSearchParams({ url })}`),
+  inputs: [
+    { label: 'URL', name: 'url', isRequired: true },
+    { label: 'Image name', name: 'name', placeholder: 'from the file name' },
+    { label: 'SHA-256 checksum', name: 'sha256', placeholder: 'optional' },
+    ...(me.role === 'ADMIN' ? [{ label: 'Loopback, link-local or node address', name: 'allowLocal', choices: () => [['false', 'Refuse'], ['true', 'Allow']] }] : []),
+  ],
+  run: ({ url, name, sha256, allowLocal }) => {
+    const query = new URLSearchParams({ url, ...(sha256 && { sha256 }), ...(allowLocal === 'true' && { allowLocal }) });
+    return send('PUT', `images/${encodeURIComponent(name || proposal(url) || 'image')}?${query}`);
+  },
 });
 
 /** @type {(image: Image, me: Session) => unknown} */

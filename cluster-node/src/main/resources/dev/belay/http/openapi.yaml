@@ -519,7 +519,9 @@ paths:
         is then replicated to the other servers automatically.
       parameters:
         - {name: from, in: query, description: The absolute path of the file. Required without url, schema: {type: string}}
-        - {name: url, in: query, description: An HTTP or HTTPS address for the server to download, schema: {type: string}}
+        - {name: url, in: query, description: 'An HTTP or HTTPS address for the server to download. Loopback, link-local and node addresses are refused, also in redirects', schema: {type: string}}
+        - {name: sha256, in: query, description: The checksum that the file must have before conversion, schema: {type: string, pattern: '^[0-9a-fA-F]{64}$'}}
+        - {name: allowLocal, in: query, description: Allow the address and port of url even if they would be refused. Requires the admin role, schema: {type: boolean, default: false}}
       responses:
         '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/ImageStep'}}}}
         '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
@@ -1383,6 +1385,8 @@ paths:
       summary: Upload an ISO or disk image to a server
       description: >-
         The response begins when the whole body is stored.
+      parameters:
+        - {name: sha256, in: query, description: The checksum that the file must have before conversion, schema: {type: string, pattern: '^[0-9a-fA-F]{64}$'}}
       requestBody:
         required: true
         content:

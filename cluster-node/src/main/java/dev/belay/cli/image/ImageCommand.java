@@ -51,7 +51,11 @@ public final class ImageCommand extends ApiCommand {
                             paramLabel = "<name>",
                             description =
                                     "Image name. Default: the file name without its extension")
-                    Optional<String> name) {
+                    Optional<String> name,
+            @Option(names = "--sha256", paramLabel = "<checksum>", description = "Reject the file unless it has this SHA-256 checksum before conversion")
+                    Optional<String> sha256,
+            @Option(names = "--allow-local", description = "Allow a URL on a loopback, link-local or cluster node address. Requires the admin role")
+                    boolean allowLocal) {
         boolean isUrl = file.matches("[a-z]+://.*");
         var path =
                 Path.of(isUrl ? file.replaceFirst("[?#].*", "") : file)
@@ -59,14 +63,22 @@ public final class ImageCommand extends ApiCommand {
                         .normalize();
         var called = name.orElseGet(() -> proposal(path));
         return target.run(session -> {
+            if (allowLocal && !isUrl) {
+                throw new CliException("--allow-local applies only to a URL.", "Omit the option.");
+            }
+            // A node's early refusal can get lost while a large upload is being sent.
+            if (sha256.isPresent() && !sha256.get().matches("[0-9a-fA-F]{64}")) {
+                throw new CliException("--sha256 must be 64 hexadecimal digits.", "Copy the publisher's SHA-256 checksum, without the file name.");
+            }
             var request =
                     ApiPaths.image(called)
                             + (isUrl
                                     ? "?url=" + ApiPaths.encoded(file)
-                                    : "?from=" + ApiPaths.encoded(path.toString()));
+                                    : "?from=" + ApiPaths.encoded(path.toString()))
+ + sha256.map(hex -> "&sha256=" + hex).orElse("") + (allowLocal ? "&allowLocal=true" : "");
             var done =
                     upload
-                            ? upload(session, path, called)
+                            ? upload(session, path, called, sha256)
                             : session.follow("PUT", request, called, "WARNING: ", "Import failed: ")
                                     .orElseThrow(() ->
                                             new CliException(
@@ -79,7 +91,7 @@ public final class ImageCommand extends ApiCommand {
         });
     }
 
-    private static Progress upload(Session session, Path file, String name)
+    private static Progress upload(Session session, Path file, String name, Optional<String> sha256)
             throws IOException, InterruptedException {
         long length = file.toFile().length();
         if (!Files.isReadable(file) || !Files.isRegularFile(file) || length == 0) {
@@ -101,7 +113,7 @@ public final class ImageCommand extends ApiCommand {
                     }
                 }) {
             return session.finish(
-                    session.client().upload(ApiPaths.image(name) + "/upload", in, length), name);
+                    session.client().upload(ApiPaths.image(name) + "/upload" + sha256.map(hex -> "?sha256=" + hex).orElse(""), in, length), name);
         }
     }
 

@@ -2,6 +2,7 @@ package dev.belay.feature.image;
 
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.Asked;
+import dev.belay.decision.access.Role;
 import dev.belay.decision.image.ImageInput;
 import dev.belay.decision.image.ImageUsers;
 import dev.belay.decision.image.Images;
@@ -17,11 +18,14 @@ import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
+import dev.belay.http.Tasks;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.server.GuestStreams;
 import dev.belay.server.ServerDesk;
+import dev.belay.tls.Trust;
+import java.net.InetAddress;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -32,6 +36,8 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
+import org.apache.pekko.stream.javadsl.Source;
+import org.apache.pekko.util.ByteString;
 
 /** {@code /images}: what disks begin as and CD drives have, the same on all servers. */
 public record ImageResource(ApiContext api, Importer importer, Optional<ImageTransfer> transfers)
@@ -118,10 +124,14 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     }
 
     private CompletionStage<HttpResponse> add(String name, HttpRequest request) {
-        var query = Query.of(request, "from", "url");
+        var query = Query.of(request, "from", "url", "sha256", "allowLocal");
         if (query.text("url").isPresent()) {
             return download(name, query, request);
         }
+        if (query.flag("allowLocal", false)) {
+            throw new ProblemException(Code.INVALID_PARAMETER, "Parameter 'allowLocal' applies only to 'url'. Nothing was changed.", "Remove it.");
+        }
+        var expected = ExpectedChecksum.of(query);
         var file =
                 query.text("from")
                         .filter(path -> path.startsWith("/"))
@@ -131,32 +141,29 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                         "Parameter 'from' must be the absolute path of a file on the server that receives the request. Nothing was changed.",
                                         "For example: ?from=/srv/debian.qcow2"));
         var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
-        return refuseName(name)
-                .thenCompose(_ -> api.carrier().within(importer.add(name, file, by)))
-                .thenApply(begun ->
-                        Carrier.done(
-                                begun,
-                                Carrier.conflict(
-                                        " Nothing was changed.", "Fix the problem and try again.")))
-                .thenApply(lines ->
-                        api.tasks()
-                                .answer(
-                                        request,
-                                        "Add image " + name,
-                                        Optional.empty(),
-                                        lines.listening()));
+        CompletionStage<Source<ByteString, ?>> progress =
+                expected.sha256().isPresent()
+                        ? refuseName(name).thenApply(_ -> new RemoteImages(importer, transfers, expected).verify(name, file, by))
+                        : refuseName(name).thenCompose(_ -> api.carrier().within(importer.add(name, file, by))).thenApply(RemoteImages::progress);
+        return progress.thenApply(lines -> api.tasks().answer(request, "Add image " + name, Optional.empty(), lines));
     }
 
     private CompletionStage<HttpResponse> download(String name, Query query, HttpRequest request) {
         var url =
                 query.text("url")
-                        .flatMap(ImageTransfer::webAddress)
+                        .flatMap(ImageDownload::webAddress)
                         .filter(_ -> query.text("from").isEmpty())
                         .orElseThrow(() ->
                                 new ProblemException(
                                         Code.INVALID_PARAMETER,
                                         "Parameter 'url' must be an HTTP or HTTPS address without credentials, and cannot be combined with 'from'. Nothing was changed.",
                                         "Download other addresses yourself, and upload the file."));
+        boolean allowLocal = query.flag("allowLocal", false);
+        if (allowLocal && !Caller.of(request).may().role().includes(Role.ADMIN)) {
+            throw new ProblemException(Caller.forbidden("Downloading from a local address requires the role admin"));
+        }
+        var expected = ExpectedChecksum.of(query);
+        var download = new ImageDownload(new PinnedHttpClient(Tasks.materializer(request), Trust::ofThisMachine), InetAddress::getAllByName, api.reader().nodes());
         var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
         return refuseName(name)
                 .thenApply(_ ->
@@ -165,15 +172,15 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                         request,
                                         "Download image " + name,
                                         Optional.empty(),
-                                        new RemoteImages(importer, transfers)
-                                                .download(name, url, by)));
+                                        new RemoteImages(importer, transfers, expected)
+                                                .download(name, download, url, allowLocal, by)));
     }
 
     private CompletionStage<HttpResponse> upload(String name, HttpRequest request) {
-        Query.of(request);
+        var expected = ExpectedChecksum.of(Query.of(request, "sha256"));
         var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
         return refuseName(name)
-                .thenCompose(_ -> new RemoteImages(importer, transfers).upload(name, request, by))
+                .thenCompose(_ -> new RemoteImages(importer, transfers, expected).upload(name, request, by))
                 .thenApply(lines ->
                         api.tasks().answer(request, "Add image " + name, Optional.empty(), lines));
     }

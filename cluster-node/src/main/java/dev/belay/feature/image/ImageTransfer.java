@@ -3,11 +3,9 @@ package dev.belay.feature.image;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.os.Directories;
+import dev.belay.os.Sha256;
 import java.io.IOException;
 import java.io.InputStream;
-import java.net.HttpURLConnection;
-import java.net.URI;
-import java.net.URISyntaxException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -15,8 +13,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
-import java.util.Optional;
-import java.util.Set;
+import java.util.HexFormat;
 import java.util.UUID;
 import java.util.concurrent.Semaphore;
 import java.util.function.IntConsumer;
@@ -29,7 +26,6 @@ public final class ImageTransfer {
     private static final Logger log = LoggerFactory.getLogger(ImageTransfer.class);
     static final Duration LONGEST_SILENCE = Duration.ofSeconds(55);
     private static final int BUFFER = 1 << 18;
-    private static final int MAX_REDIRECTS = 5;
     private static final long MIB = 1 << 20;
 
     /** Guests write to the same file system. */
@@ -82,7 +78,7 @@ public final class ImageTransfer {
     /**
      * @param length negative if unknown
      */
-    void receive(InputStream in, long length, Path file, IntConsumer percent) throws IOException {
+    void receive(InputStream in, long length, Path file, ExpectedChecksum expected, IntConsumer percent) throws IOException {
         sweep();
         Files.createDirectories(
                 file.resolveSibling(""),
@@ -91,6 +87,7 @@ public final class ImageTransfer {
         requireRoom(2 * Math.clamp(length, 0, Long.MAX_VALUE / 4));
         long received = 0;
         int told = 0;
+        var digest = Sha256.digest();
         var buffer = new byte[BUFFER];
         try (var out =
                 FileChannel.open(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
@@ -99,6 +96,7 @@ public final class ImageTransfer {
                     n > 0;
                     n = in.readNBytes(buffer, 0, BUFFER)) {
                 stream.write(buffer, 0, n);
+                digest.update(buffer, 0, n);
                 received += n;
                 if (received % (64 * MIB) == 0) {
                     // Gigabytes of dirty pages would stall the guests' writes.
@@ -115,6 +113,7 @@ public final class ImageTransfer {
             throw new IOException(
                     "the transfer ended after %d of %d bytes".formatted(received, length));
         }
+        expected.verify(HexFormat.of().formatHex(digest.digest()));
     }
 
     private void requireRoom(long bytes) throws IOException {
@@ -124,54 +123,5 @@ public final class ImageTransfer {
                     "it needs %d MiB in %s, including a reserve, but only %d MiB are free"
                             .formatted((bytes + RESERVED) / MIB, root, free / MIB));
         }
-    }
-
-    static Optional<URI> webAddress(String text) {
-        try {
-            return Optional.of(new URI(text))
-                    .filter(uri ->
-                            uri.getHost() != null
-                                    && uri.getUserInfo() == null
-                                    && Set.of("http", "https")
-                                            .contains(String.valueOf(uri.getScheme())));
-        } catch (URISyntaxException _) {
-            return Optional.empty();
-        }
-    }
-
-    void download(URI url, Path file, IntConsumer percent) throws IOException {
-        var address = url;
-        for (int redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
-            // Unlike HttpClient, this has a timeout for each read.
-            var connection = (HttpURLConnection) address.toURL().openConnection();
-            try {
-                connection.setInstanceFollowRedirects(false);
-                connection.setConnectTimeout((int) LONGEST_SILENCE.toMillis());
-                connection.setReadTimeout((int) LONGEST_SILENCE.toMillis());
-                int status = connection.getResponseCode();
-                if (status == HttpURLConnection.HTTP_OK) {
-                    receive(
-                            connection.getInputStream(),
-                            connection.getContentLengthLong(),
-                            file,
-                            percent);
-                    return;
-                }
-                var location = connection.getHeaderField("Location");
-                if (status / 100 != 3 || location == null) {
-                    throw new IOException("the web server answered with HTTP status " + status);
-                }
-                boolean isSecure = address.getScheme().equals("https");
-                address =
-                        webAddress(address.resolve(location.replace(" ", "%20")).toString())
-                                .filter(next -> !isSecure || next.getScheme().equals("https"))
-                                .orElseThrow(() ->
-                                        new IOException(
-                                                "it redirects to an address that is not HTTP or HTTPS, or from HTTPS to HTTP"));
-            } finally {
-                connection.disconnect();
-            }
-        }
-        throw new IOException("it redirects more than %d times".formatted(MAX_REDIRECTS));
     }
 }

@@ -1,52 +1,79 @@
 package dev.belay.feature.image;
 
+import dev.belay.backup.Checksum;
 import dev.belay.decision.access.Asked;
 import dev.belay.entity.Reply;
 import dev.belay.http.Carrier;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
+import dev.belay.http.Query;
 import dev.belay.http.Tasks;
 import dev.belay.input.ProgressJob;
 import dev.belay.server.GuestStreams;
 import java.io.IOException;
 import java.net.URI;
-import java.net.UnknownHostException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.scaladsl.model.EntityStreamException;
+import org.apache.pekko.stream.StreamTcpException;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.stream.javadsl.StreamConverters;
 import org.apache.pekko.util.ByteString;
 
-/** Adds images whose files are not on the server yet. */
-record RemoteImages(ImageResource.Importer importer, Optional<ImageTransfer> transfers) {
+/** Adds images whose files must first be received or verified. */
+record RemoteImages(ImageResource.Importer importer, Optional<ImageTransfer> transfers, ExpectedChecksum expected) {
     /** Returns the progress of downloading and adding an image. Nothing begins until it is read. */
-    Source<ByteString, ?> download(String name, URI url, Asked by) {
+    Source<ByteString, ?> download(String name, ImageDownload download, URI url, boolean allowLocal, Asked by) {
         var transfer = transfer();
         var file = transfer.reserve(name);
+        var downloading =
+                step(
+                        "download the image from " + url.getHost(),
+                        progress -> {
+                            try (var response = download.open(url, allowLocal)) {
+                                transfer.receive(response.body(), response.length(), file, expected, progress::percent);
+                            }
+                        });
+        return releasing(Tasks.then(downloading, _ -> add(name, file, by)), file);
+    }
+
+    /** Returns the progress of verifying and adding a file that is already on this server. */
+    Source<ByteString, ?> verify(String name, String path, Asked by) {
+        var slot = transfer().reserve(name);
+        var verifying =
+                step(
+                        "verify " + Query.shown(path),
+                        progress -> {
+                            var file = Path.of(path);
+                            if (!Files.isRegularFile(file)) {
+                                throw new IOException("it is missing or not a regular file. Check the path on the server");
+                            }
+                            expected.verify(Checksum.of(file, Checksum.percentOf(Files.size(file), progress::percent)).sha256());
+                        });
+        return releasing(Tasks.then(verifying, _ -> importer.add(name, path, by).thenApply(RemoteImages::progress)), slot);
+    }
+
+    private static Source<ByteString, ?> step(String action, ProgressJob.Work work) {
         var job =
                 new ProgressJob(
-                        "download " + name,
+                        action,
                         progress -> {
                             try {
-                                transfer.download(url, file, progress::percent);
+                                work.run(progress);
                             } catch (IOException e) {
-                                throw new IOException(
-                                        "Cannot download the image from %s: %s. Nothing was changed."
-                                                .formatted(
-                                                        url.getHost(),
-                                                        e instanceof UnknownHostException
-                                                                ? "unknown host"
-                                                                : e.getMessage()),
-                                        e);
+                                var why = e.getCause() instanceof EntityStreamException || e.getCause() instanceof StreamTcpException
+                                                ? "the response is truncated or malformed. Try again, or upload the file"
+                                                : e.getMessage();
+                                throw new IOException("Cannot %s: %s. Nothing was changed.".formatted(action, why), e);
                             }
                             progress.tell(Map.of("done", true));
                         });
-        return releasing(
-                Tasks.then(GuestStreams.here(job).listening(), _ -> add(name, file, by)), file);
+        return GuestStreams.here(job).listening();
     }
 
     /** Completes when the body is stored, with the progress of adding it. */
@@ -66,13 +93,13 @@ record RemoteImages(ImageResource.Importer importer, Optional<ImageTransfer> tra
                                         body,
                                         entity.getContentLengthOption().orElse(-1),
                                         file,
-                                        _ -> {});
+                                        expected, _ -> {});
                             } catch (IOException e) {
                                 throw new ProblemException(
                                         Problem.Code.CONFLICT,
                                         "The upload failed: %s. Nothing was changed."
                                                 .formatted(e.getMessage()),
-                                        "Check the connection and the free space, and try again.");
+                                        "Check the file, the connection and the free space, and try again.");
                             }
                         },
                         work -> Thread.ofPlatform().daemon().name("upload " + name).start(work))
@@ -88,13 +115,11 @@ record RemoteImages(ImageResource.Importer importer, Optional<ImageTransfer> tra
     private CompletionStage<Source<ByteString, ?>> add(String name, Path file, Asked by) {
         return importer.add(name, file.toString(), by)
                 .thenApply(begun -> withoutPath(begun, file))
-                .thenApply(begun ->
-                        Carrier.done(
-                                        begun,
-                                        Carrier.conflict(
-                                                " Nothing was changed.",
-                                                "Fix the problem and try again."))
-                                .listening());
+                .thenApply(RemoteImages::progress);
+    }
+
+    static Source<ByteString, ?> progress(Reply<GuestStreams> begun) {
+        return Carrier.done(begun, Carrier.conflict(" Nothing was changed.", "Fix the problem and try again.")).listening();
     }
 
     private Source<ByteString, ?> releasing(Source<ByteString, ?> lines, Path file) {

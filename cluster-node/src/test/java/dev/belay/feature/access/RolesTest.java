@@ -152,6 +152,16 @@ class RolesTest {
         assertThat(status("GET", "/overview", LIMITED)).isEqualTo(200);
     }
 
+    /** The fake node is a witness, so a permitted request ends in a conflict, not a download. */
+    @Test
+    void onlyAdminsMayAllowLocalDownloads() throws Exception {
+        var path = "/images/a?url=http://images.invalid/a";
+
+        assertThat(status("PUT", path, "operator")).isEqualTo(409);
+        assertThat(status("PUT", path + "&allowLocal=true", "operator")).isEqualTo(403);
+        assertThat(status("PUT", path + "&allowLocal=true", "admin")).isEqualTo(409);
+    }
+
     private HttpRequest create(String spec) {
         return HttpRequest.POST("/api/v1/vms").withEntity(ContentTypes.APPLICATION_JSON, spec);
     }

@@ -4,14 +4,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
+import dev.belay.cli.image.ImageCommand;
 import dev.belay.http.TestNode;
+import dev.belay.os.Sha256;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -20,6 +26,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
 
 /** Uploads, and downloads from a web server on loopback. */
 @Timeout(300)
@@ -78,7 +85,7 @@ class ImageTransferTest {
     private String download(String path) {
         return node.send(
                         "PUT",
-                        PATH + "/a?url=http://127.0.0.1:" + web.getAddress().getPort() + path,
+                        PATH + "/a?allowLocal=true&url=http://127.0.0.1:" + web.getAddress().getPort() + path,
                         "",
                         "")
                 .raw()
@@ -136,13 +143,54 @@ class ImageTransferTest {
         assertThat(download("/missing")).contains("status 404");
         assertThat(download("/loop")).contains("more than 5 times");
         assertThat(download("/file")).contains("not HTTP or HTTPS");
-        assertThat(download("/short")).contains("Cannot download");
+        assertThat(download("/short")).contains("Cannot download", "truncated");
         assertThat(node.send("PUT", PATH + "/a?url=" + uploads.toUri(), "", "").status())
                 .isEqualTo(400);
         assertThat(added).isEmpty();
 
         assertThat(download("/moved")).contains("\"done\":true");
         assertThat(added).containsExactly((long) CONTENT.length());
+    }
+
+    private String addWithCli(String arguments) {
+        var output = new StringWriter();
+        var writer = new PrintWriter(output, true);
+        int status =
+                new CommandLine(new ImageCommand(_ -> Optional.empty()))
+                        .setOut(writer)
+                        .setErr(writer)
+                        .execute("add %s --api %s".formatted(arguments, node.uri()).split(" ", -1));
+        return "exit " + status + ": " + output;
+    }
+
+    @Test
+    void theChecksumIsVerifiedForEverySource(@TempDir Path directory) throws IOException {
+        var file = Files.writeString(directory.resolve("image"), CONTENT);
+        var url = "http://127.0.0.1:" + web.getAddress().getPort() + "/whole";
+        var right = Sha256.hex(CONTENT);
+        var wrong = "0".repeat(64);
+
+        for (var source : List.of(file + " --as a", file + " --upload --as b", url + " --allow-local")) {
+            added.clear();
+            assertThat(addWithCli(source + " --sha256 " + wrong)).contains("exit 1", right, wrong);
+            assertThat(added).isEmpty();
+            assertThat(addWithCli(source + " --sha256 " + right.toUpperCase(Locale.ROOT))).startsWith("exit 0");
+            assertThat(added).containsExactly((long) CONTENT.length());
+        }
+        assertThat(file).exists();
+        assertThat(addWithCli(directory + " --as c --sha256 " + right)).contains("not a regular file");
+        assertThat(addWithCli(file + " --sha256 abc")).contains("64 hexadecimal digits");
+        assertThat(download("/whole&sha256=")).contains("64 hexadecimal digits");
+    }
+
+    @Test
+    void theNodesOwnApiIsRefusedAndNeverTreatsADownloadAsRoot() {
+        node.invite("ada");
+        var url = node.uri() + "/api/v1/users";
+
+        assertThat(addWithCli(url)).contains("exit 1", "loopback");
+        assertThat(addWithCli(url + " --allow-local")).contains("exit 1", "status 401");
+        assertThat(added).isEmpty();
     }
 
     @Test

@@ -1,0 +1,53 @@
+package dev.belay.feature.image;
+
+import java.net.Inet4Address;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * Decides where a node may download from. Services on the nodes and their links often trust a
+ * client because of its address, and a user's URL must not borrow that trust.
+ *
+ * @param nodes addresses of this machine and the other nodes. All ports are refused, because
+ *     replication uses ephemeral ones
+ * @param apis the nodes' advertised API endpoints, which may be on a proxy
+ */
+record DownloadPolicy(List<InetAddress> nodes, List<InetSocketAddress> apis) {
+    /** The IPv4-mapped, IPv4-compatible and NAT64 prefixes, which an IPv4 address follows. */
+    private static final Set<String> IPV4_PREFIXES =
+            Set.of("00000000000000000000ffff", "000000000000000000000000", "0064ff9b0000000000000000");
+
+    /** Cloud metadata services outside the link-local ranges. */
+    private static final List<InetAddress> METADATA =
+            Stream.of("100.100.100.200", "168.63.129.16", "fd00:ec2::254", "fd20:ce::254").map(InetAddress::ofLiteral).toList();
+
+    /** Returns the kind of a refused target, such as "a loopback address"; empty if it is allowed. */
+    Optional<String> refusal(InetSocketAddress target) {
+        var address = unwrap(target.getAddress());
+        if (address.isLoopbackAddress()) {
+            return Optional.of("a loopback address");
+        }
+        if (address.isLinkLocalAddress() || METADATA.contains(address)) {
+            return Optional.of("a link-local or cloud metadata address");
+        }
+        if (address.isMulticastAddress() || (address instanceof Inet4Address && address.getAddress()[0] == 0)) {
+            return Optional.of("a wildcard or multicast address");
+        }
+        return nodes.contains(address) || apis.contains(new InetSocketAddress(address, target.getPort()))
+                ? Optional.of("an address of a cluster node")
+                : Optional.empty();
+    }
+
+    private static InetAddress unwrap(InetAddress address) {
+        var bytes = address.getAddress();
+        if (bytes.length == 4 || address.isLoopbackAddress() || !IPV4_PREFIXES.contains(HexFormat.of().formatHex(bytes, 0, 12))) {
+            return address;
+        }
+        return InetAddress.ofLiteral("%s.%s.%s.%s".formatted(bytes[12] & 0xff, bytes[13] & 0xff, bytes[14] & 0xff, bytes[15] & 0xff));
+    }
+}

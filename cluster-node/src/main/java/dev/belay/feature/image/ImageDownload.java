@@ -1,0 +1,112 @@
+package dev.belay.feature.image;
+
+import dev.belay.admin.NodeInfo;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.NetworkInterface;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.net.UnknownHostException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/** Opens a user's URL, and applies the {@link DownloadPolicy} to it and each redirect. Blocks. */
+record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> nodes) {
+    private static final int MAX_REDIRECTS = 5;
+    private static final int MAX_PORT = 65_535;
+
+    interface Resolver {
+        InetAddress[] resolve(String host) throws UnknownHostException;
+    }
+
+    static Optional<URI> webAddress(String text) {
+        try {
+            return Optional.of(new URI(text))
+                    .filter(uri ->
+                            uri.getHost() != null
+                                    && uri.getUserInfo() == null
+                                    && uri.getPort() != 0
+                                    && uri.getPort() <= MAX_PORT
+                                    && Set.of("http", "https").contains(String.valueOf(uri.getScheme())));
+        } catch (URISyntaxException _) {
+            return Optional.empty();
+        }
+    }
+
+    /**
+     * Returns a successful response, which the caller must close.
+     *
+     * @param allowLocal exempts the address and port of this URL, but no other redirect target
+     */
+    PinnedHttpClient.Response open(URI url, boolean allowLocal) throws IOException, InterruptedException {
+        var policy = policy();
+        var first = target(url);
+        var current = url;
+        for (int redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
+            var target = redirects == 0 ? first : target(current);
+            var refusal = policy.refusal(target);
+            if (refusal.isPresent() && !(allowLocal && target.equals(first))) {
+                throw new IOException(
+                        "it %s to %s port %d, which is %s. Upload the file instead, or have an admin download directly from that address with --allow-local"
+                                .formatted(redirects == 0 ? "resolves" : "redirects", target.getAddress().getHostAddress(), target.getPort(), refusal.get()));
+            }
+            var response = client.get(current, target);
+            if (response.status() == 200) {
+                return response;
+            }
+            response.close();
+            current = redirect(current, response);
+        }
+        throw new IOException("it redirects more than %d times".formatted(MAX_REDIRECTS));
+    }
+
+    private static URI redirect(URI from, PinnedHttpClient.Response response) throws IOException {
+        if (response.status() / 100 != 3 || response.location().isEmpty()) {
+            throw new IOException("the web server answered with HTTP status " + response.status());
+        }
+        try {
+            var location = new URI(response.location().get().replace(" ", "%20"));
+            return webAddress(from.resolve(location).toString())
+                    .filter(next -> from.getScheme().equals("http") || next.getScheme().equals("https"))
+                    .orElseThrow(() -> new IOException("it redirects to an address that is not HTTP or HTTPS, or from HTTPS to HTTP"));
+        } catch (URISyntaxException e) {
+            throw new IOException("it redirects to a malformed URL", e);
+        }
+    }
+
+    private InetSocketAddress target(URI url) throws IOException {
+        try {
+            return new InetSocketAddress(resolver.resolve(url.getHost())[0], port(url));
+        } catch (UnknownHostException e) {
+            throw new IOException("unknown host " + url.getHost(), e);
+        }
+    }
+
+    private static int port(URI url) {
+        return url.getPort() > 0 ? url.getPort() : url.getScheme().equals("https") ? 443 : 80;
+    }
+
+    DownloadPolicy policy() throws IOException {
+        var addresses = new ArrayList<InetAddress>();
+        NetworkInterface.networkInterfaces().flatMap(NetworkInterface::inetAddresses).forEach(addresses::add);
+        var apis = new ArrayList<InetSocketAddress>();
+        for (var node : nodes) {
+            addresses.addAll(addressesOf(node.address()));
+            webAddress(node.api())
+                    .ifPresent(api -> addressesOf(api.getHost()).forEach(address -> apis.add(new InetSocketAddress(address, port(api)))));
+        }
+        return new DownloadPolicy(addresses, apis);
+    }
+
+    private List<InetAddress> addressesOf(String node) {
+        try {
+            return List.of(resolver.resolve(node));
+        } catch (UnknownHostException _) {
+            // The name of a stopped container does not resolve, which must not block downloads.
+            return List.of();
+        }
+    }
+}

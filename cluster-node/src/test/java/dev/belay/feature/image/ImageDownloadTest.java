@@ -1,0 +1,148 @@
+package dev.belay.feature.image;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.sun.net.httpserver.HttpServer;
+import com.sun.net.httpserver.HttpsConfigurator;
+import com.sun.net.httpserver.HttpsServer;
+import dev.belay.admin.NodeInfo;
+import dev.belay.model.ServerName;
+import dev.belay.tls.SelfSignedCertificate;
+import dev.belay.tls.Trust;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.apache.pekko.stream.Materializer;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Every name resolves to loopback, where only this test's own web servers are contacted. */
+@Timeout(300)
+class ImageDownloadTest {
+    private static final ActorSystem<Void> SYSTEM = ActorSystem.create(Behaviors.empty(), "download");
+    private static final InetAddress LOOPBACK = InetAddress.ofLiteral("127.0.0.1");
+
+    private final List<String> lookups = new ArrayList<>();
+    private final List<String> requests = new CopyOnWriteArrayList<>();
+    private final List<HttpServer> servers = new ArrayList<>();
+    private final Path directory;
+    private final ImageDownload download;
+    private volatile String location = "";
+
+    ImageDownloadTest(@TempDir Path directory) {
+        this.directory = directory;
+        download =
+                new ImageDownload(
+                        new PinnedHttpClient(Materializer.matFromSystem(SYSTEM), () -> Trust.in(Optional.of(directory.resolve("endpoint.pem")))),
+                        host -> {
+                            lookups.add(host);
+                            return new InetAddress[] {LOOPBACK};
+                        },
+                        List.of());
+    }
+
+    @AfterEach
+    void stopServers() {
+        servers.forEach(server -> server.stop(0));
+    }
+
+    @AfterAll
+    static void stop() {
+        SYSTEM.terminate();
+    }
+
+    /** Returns the host and port. */
+    private String serve(HttpServer server) throws IOException {
+        server.bind(new InetSocketAddress(LOOPBACK, 0), 0);
+        server.createContext(
+                "/",
+                exchange -> {
+                    try (exchange) {
+                        requests.add(exchange.getRequestHeaders().getFirst("Host") + exchange.getRequestURI());
+                        exchange.getResponseHeaders().add("Location", location);
+                        exchange.sendResponseHeaders(exchange.getRequestURI().getPath().equals("/moved") ? 302 : 200, 0);
+                        exchange.getResponseBody().write("image".getBytes(StandardCharsets.UTF_8));
+                    }
+                });
+        server.start();
+        servers.add(server);
+        return "images.test:" + server.getAddress().getPort();
+    }
+
+    private String fetch(String url, boolean allowLocal) throws Exception {
+        try (var response = download.open(URI.create(url), allowLocal)) {
+            return new String(response.body().readAllBytes(), StandardCharsets.UTF_8);
+        }
+    }
+
+    @Test
+    void aNameThatResolvesToLoopbackGetsNoRequest() throws IOException {
+        var host = serve(HttpServer.create());
+
+        assertThatThrownBy(() -> fetch("http://" + host, false)).hasMessageContainingAll("resolves to 127.0.0.1", "loopback", "--allow-local");
+        assertThat(requests).isEmpty();
+    }
+
+    @Test
+    void theConnectionUsesTheCheckedAddressWithoutASecondLookup() throws Exception {
+        var host = serve(HttpServer.create());
+
+        assertThat(fetch("http://" + host, true)).isEqualTo("image");
+        assertThat(lookups).containsExactly("images.test");
+        assertThat(requests).containsExactly(host + "/");
+    }
+
+    @Test
+    void aRedirectIsCheckedAgain() throws IOException {
+        var host = serve(HttpServer.create());
+        location = "http://" + serve(HttpServer.create());
+
+        assertThatThrownBy(() -> fetch("http://" + host + "/moved", true)).hasMessageContainingAll("redirects to 127.0.0.1", "loopback");
+        assertThat(requests).containsExactly(host + "/moved");
+    }
+
+    @Test
+    void aSignedUrlKeepsItsEncoding() throws Exception {
+        var host = serve(HttpServer.create());
+        location = "/a%2Bb%7e%3D?signature=x%2Fy%3D+z";
+
+        assertThat(fetch("http://" + host + "/moved", true)).isEqualTo("image");
+        assertThat(requests).containsExactly(host + "/moved", host + location);
+    }
+
+    @Test
+    void httpsVerifiesTheHostNameAndIsNotDowngraded() throws Exception {
+        var server = HttpsServer.create();
+        server.setHttpsConfigurator(new HttpsConfigurator(SelfSignedCertificate.in(directory, "images.test", "127.0.0.1", Instant.now()).tls()));
+        var host = serve(server);
+        location = "http://" + host;
+
+        assertThat(fetch("https://" + host, true)).isEqualTo("image");
+        assertThatThrownBy(() -> fetch("https://other." + host, true)).hasMessageContainingAll("TLS failed", "other.images.test");
+        assertThatThrownBy(() -> fetch("https://" + host + "/moved", true)).hasMessageContaining("from HTTPS to HTTP");
+    }
+
+    @Test
+    void thePolicyKnowsThisMachineAndTheOtherNodes() throws IOException {
+        var beta = new NodeInfo(new ServerName("beta"), "server", "192.0.2.2", "https://192.0.2.9", true, true, "up", Optional.empty(), List.of(), Optional.empty(), Optional.empty(), List.of(), Optional.empty());
+
+        var policy = new ImageDownload(download.client(), host -> new InetAddress[] {InetAddress.ofLiteral(host)}, List.of(beta)).policy();
+
+        assertThat(policy.nodes()).contains(LOOPBACK, InetAddress.ofLiteral("192.0.2.2"));
+        assertThat(policy.apis()).containsExactly(new InetSocketAddress(InetAddress.ofLiteral("192.0.2.9"), 443));
+    }
+}
