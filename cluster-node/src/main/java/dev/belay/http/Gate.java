@@ -47,11 +47,13 @@ public final class Gate {
     /** Returns the session of a correctly signed cookie. It may be expired or revoked. */
     public Optional<TokenSession> session(String cookie) {
         return TokenSession.parse(cookie.split("\\.", 2)[0])
-                .filter(session -> cookie(session).filter(signed -> isEqual(signed, cookie)).isPresent());
+                .filter(session ->
+                        cookie(session).filter(signed -> isEqual(signed, cookie)).isPresent());
     }
 
     private static boolean isEqual(String expected, String actual) {
-        return MessageDigest.isEqual(expected.getBytes(StandardCharsets.UTF_8), actual.getBytes(StandardCharsets.UTF_8));
+        return MessageDigest.isEqual(
+                expected.getBytes(StandardCharsets.UTF_8), actual.getBytes(StandardCharsets.UTF_8));
     }
 
     /**
@@ -72,7 +74,10 @@ public final class Gate {
                 : new Problem(
                         Problem.Code.UNAUTHORIZED,
                         "This node requires a token, but %s. Nothing was changed."
-                                .formatted(tried ? "the one sent is invalid or the session has ended" : "none was sent"),
+                                .formatted(
+                                        tried
+                                                ? "the one sent is invalid or the session has ended"
+                                                : "none was sent"),
                         "The token is in the file set by belay.http.token-file on that node. Pass it with --token-file <file>, or send 'Authorization: Bearer <token>'.",
                         Map.of(ACCOUNTS, false));
     }

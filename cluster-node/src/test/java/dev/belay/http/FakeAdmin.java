@@ -259,7 +259,8 @@ public final class FakeAdmin
     }
 
     /** Set this before the API is created. */
-    public TokenSessions tokenSessions = new TokenSessions(this, this, InstantSource.system(), Optional.empty());
+    public TokenSessions tokenSessions =
+            new TokenSessions(this, this, InstantSource.system(), Optional.empty());
 
     @Override
     public TokenSessions tokenSessions() {

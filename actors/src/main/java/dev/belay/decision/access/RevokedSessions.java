@@ -28,14 +28,18 @@ public record RevokedSessions(List<TokenSession> sessions) {
 
     public boolean covers(TokenSession session) {
         return sessions.contains(session)
-                || (sessions.size() >= CAPACITY && !session.end().isAfter(sessions.getLast().end()));
+                || (sessions.size() >= CAPACITY
+                        && !session.end().isAfter(sessions.getLast().end()));
     }
 
     public RevokedSessions with(List<TokenSession> more) {
         return new RevokedSessions(
                 Stream.concat(sessions.stream(), more.stream())
                         .distinct()
-                        .sorted(Comparator.comparing(TokenSession::end).reversed().thenComparing(TokenSession::id))
+                        .sorted(
+                                Comparator.comparing(TokenSession::end)
+                                        .reversed()
+                                        .thenComparing(TokenSession::id))
                         .limit(CAPACITY)
                         .toList());
     }
@@ -43,7 +47,8 @@ public record RevokedSessions(List<TokenSession> sessions) {
     public Decision<SessionRevoked, Void> decide(Instant at, RevokeSession input) {
         return covers(input.session())
                 ? new Decision.Ignored<>("already revoked")
-                : new Decision.Accepted<>(List.of(new SessionRevoked(at, input.session())), List.of());
+                : new Decision.Accepted<>(
+                        List.of(new SessionRevoked(at, input.session())), List.of());
     }
 
     public RevokedSessions apply(SessionRevoked event) {

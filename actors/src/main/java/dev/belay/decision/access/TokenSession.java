@@ -15,7 +15,10 @@ public record TokenSession(String id, Instant end) {
     public static Optional<TokenSession> parse(String text) {
         var parts = TEXT.matcher(text);
         return parts.matches()
-                ? Optional.of(new TokenSession(parts.group(1), Instant.ofEpochSecond(Long.parseLong(parts.group(2)))))
+                ? Optional.of(
+                        new TokenSession(
+                                parts.group(1),
+                                Instant.ofEpochSecond(Long.parseLong(parts.group(2)))))
                 : Optional.empty();
     }
 

@@ -52,9 +52,16 @@ public final class ImageCommand extends ApiCommand {
                             description =
                                     "Image name. Default: the file name without its extension")
                     Optional<String> name,
-            @Option(names = "--sha256", paramLabel = "<checksum>", description = "Reject the file unless it has this SHA-256 checksum before conversion")
+            @Option(
+                            names = "--sha256",
+                            paramLabel = "<checksum>",
+                            description =
+                                    "Reject the file unless it has this SHA-256 checksum before conversion")
                     Optional<String> sha256,
-            @Option(names = "--allow-local", description = "Allow a URL on a loopback, link-local or cluster node address. Requires the admin role")
+            @Option(
+                            names = "--allow-local",
+                            description =
+                                    "Allow a URL on a loopback, link-local or cluster node address. Requires the admin role")
                     boolean allowLocal) {
         boolean isUrl = file.matches("[a-z]+://.*");
         var path =
@@ -68,14 +75,17 @@ public final class ImageCommand extends ApiCommand {
             }
             // A node's early refusal can get lost while a large upload is being sent.
             if (sha256.isPresent() && !sha256.get().matches("[0-9a-fA-F]{64}")) {
-                throw new CliException("--sha256 must be 64 hexadecimal digits.", "Copy the publisher's SHA-256 checksum, without the file name.");
+                throw new CliException(
+                        "--sha256 must be 64 hexadecimal digits.",
+                        "Copy the publisher's SHA-256 checksum, without the file name.");
             }
             var request =
                     ApiPaths.image(called)
                             + (isUrl
                                     ? "?url=" + ApiPaths.encoded(file)
                                     : "?from=" + ApiPaths.encoded(path.toString()))
- + sha256.map(hex -> "&sha256=" + hex).orElse("") + (allowLocal ? "&allowLocal=true" : "");
+                            + sha256.map(hex -> "&sha256=" + hex).orElse("")
+                            + (allowLocal ? "&allowLocal=true" : "");
             var done =
                     upload
                             ? upload(session, path, called, sha256)
@@ -113,7 +123,14 @@ public final class ImageCommand extends ApiCommand {
                     }
                 }) {
             return session.finish(
-                    session.client().upload(ApiPaths.image(name) + "/upload" + sha256.map(hex -> "?sha256=" + hex).orElse(""), in, length), name);
+                    session.client()
+                            .upload(
+                                    ApiPaths.image(name)
+                                            + "/upload"
+                                            + sha256.map(hex -> "?sha256=" + hex).orElse(""),
+                                    in,
+                                    length),
+                    name);
         }
     }
 

@@ -17,7 +17,8 @@ public final class AccessFeature {
         return new Feature(
                 api -> resources(api, accounts),
                 new PeriodicTask("known-accounts", "record that accounts exist", accounts::look),
-                new PeriodicTask("revoked-sessions", "store logouts", accounts.tokenSessions()::sync));
+                new PeriodicTask(
+                        "revoked-sessions", "store logouts", accounts.tokenSessions()::sync));
     }
 
     public static List<Resource> resources(ApiContext api, AccountStore accounts) {

@@ -53,7 +53,12 @@ public final class AccountCache implements AccountStore {
         this.file = node.settings().dataDir().resolve("has-accounts");
         this.told = told;
         this.used = Files.exists(file);
-        this.tokenSessions = new TokenSessions(node.reader(), node.entities(), InstantSource.system(), Optional.of(node.settings().dataDir().resolve("revoked-sessions")));
+        this.tokenSessions =
+                new TokenSessions(
+                        node.reader(),
+                        node.entities(),
+                        InstantSource.system(),
+                        Optional.of(node.settings().dataDir().resolve("revoked-sessions")));
     }
 
     @Override

@@ -338,7 +338,9 @@ public final class SessionResource implements Resource {
                         .or(() -> of(request).filter(_ -> session.isEmpty()))
                         .filter(_ -> store.accounts().areUsed());
         CompletionStage<?> revoked =
-                session.isPresent() && store.tokenSessions().isActive(session.get()) ? revoke(caller, session.get()) : NOTHING_TO_DO;
+                session.isPresent() && store.tokenSessions().isActive(session.get())
+                        ? revoke(caller, session.get())
+                        : NOTHING_TO_DO;
         return revoked.thenCompose(_ -> login.map(it -> logOut(caller, it)).orElse(NOTHING_TO_DO))
                 .thenApply(_ ->
                         Answers.json(200, Map.of("open", false))

@@ -50,7 +50,11 @@ public final class TokenSessions {
     /**
      * @param file empty to keep this node's copy in memory only
      */
-    public TokenSessions(ClusterReader reader, EntityRequests entities, InstantSource clock, Optional<Path> file) {
+    public TokenSessions(
+            ClusterReader reader,
+            EntityRequests entities,
+            InstantSource clock,
+            Optional<Path> file) {
         this.reader = reader;
         this.entities = entities;
         this.clock = clock;
@@ -60,7 +64,8 @@ public final class TokenSessions {
     }
 
     TokenSession open() {
-        return new TokenSession(Secrets.token(), clock.instant().plus(LIFETIME).truncatedTo(ChronoUnit.SECONDS));
+        return new TokenSession(
+                Secrets.token(), clock.instant().plus(LIFETIME).truncatedTo(ChronoUnit.SECONDS));
     }
 
     boolean isActive(TokenSession session) {
@@ -84,7 +89,9 @@ public final class TokenSessions {
         revoked.updateAndGet(known -> known.with(replicated.sessions()));
         try {
             for (var session : local().sessions()) {
-                if (session.end().isAfter(clock.instant()) && !replicated.covers(session) && reader.isCurrent()) {
+                if (session.end().isAfter(clock.instant())
+                        && !replicated.covers(session)
+                        && reader.isCurrent()) {
                     replicate(session, Optional.empty()).toCompletableFuture().join();
                 }
             }
@@ -101,7 +108,8 @@ public final class TokenSessions {
         return reader.state(Singletons.REVOKED_SESSIONS);
     }
 
-    private CompletionStage<Reply<RevokedSessions>> replicate(TokenSession session, Optional<Asked> by) {
+    private CompletionStage<Reply<RevokedSessions>> replicate(
+            TokenSession session, Optional<Asked> by) {
         return reader.version() < SINCE
                 ? CompletableFuture.completedFuture(new Reply.Done<>(local()))
                 : entities.request(Singletons.REVOKED_SESSIONS, new RevokeSession(session), by);
@@ -113,7 +121,10 @@ public final class TokenSessions {
             return;
         }
         try {
-            DurableFile.write(file.get(), String.join("\n", current.sessions().stream().map(TokenSession::text).toList()));
+            DurableFile.write(
+                    file.get(),
+                    String.join(
+                            "\n", current.sessions().stream().map(TokenSession::text).toList()));
             saved = current;
         } catch (IOException e) {
             throw new UncheckedIOException(e);

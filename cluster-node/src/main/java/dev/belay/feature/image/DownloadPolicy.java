@@ -20,13 +20,20 @@ import java.util.stream.Stream;
 record DownloadPolicy(List<InetAddress> nodes, List<InetSocketAddress> apis) {
     /** The IPv4-mapped, IPv4-compatible and NAT64 prefixes, which an IPv4 address follows. */
     private static final Set<String> IPV4_PREFIXES =
-            Set.of("00000000000000000000ffff", "000000000000000000000000", "0064ff9b0000000000000000");
+            Set.of(
+                    "00000000000000000000ffff",
+                    "000000000000000000000000",
+                    "0064ff9b0000000000000000");
 
     /** Cloud metadata services outside the link-local ranges. */
     private static final List<InetAddress> METADATA =
-            Stream.of("100.100.100.200", "168.63.129.16", "fd00:ec2::254", "fd20:ce::254").map(InetAddress::ofLiteral).toList();
+            Stream.of("100.100.100.200", "168.63.129.16", "fd00:ec2::254", "fd20:ce::254")
+                    .map(InetAddress::ofLiteral)
+                    .toList();
 
-    /** Returns the kind of a refused target, such as "a loopback address"; empty if it is allowed. */
+    /**
+     * Returns the kind of a refused target, such as "a loopback address"; empty if it is allowed.
+     */
     Optional<String> refusal(InetSocketAddress target) {
         var address = unwrap(target.getAddress());
         if (address.isLoopbackAddress()) {
@@ -35,19 +42,29 @@ record DownloadPolicy(List<InetAddress> nodes, List<InetSocketAddress> apis) {
         if (address.isLinkLocalAddress() || METADATA.contains(address)) {
             return Optional.of("a link-local or cloud metadata address");
         }
-        if (address.isMulticastAddress() || (address instanceof Inet4Address && address.getAddress()[0] == 0)) {
+        if (address.isMulticastAddress()
+                || (address instanceof Inet4Address && address.getAddress()[0] == 0)) {
             return Optional.of("a wildcard or multicast address");
         }
-        return nodes.contains(address) || apis.contains(new InetSocketAddress(address, target.getPort()))
+        return nodes.contains(address)
+                        || apis.contains(new InetSocketAddress(address, target.getPort()))
                 ? Optional.of("an address of a cluster node")
                 : Optional.empty();
     }
 
     private static InetAddress unwrap(InetAddress address) {
         var bytes = address.getAddress();
-        if (bytes.length == 4 || address.isLoopbackAddress() || !IPV4_PREFIXES.contains(HexFormat.of().formatHex(bytes, 0, 12))) {
+        if (bytes.length == 4
+                || address.isLoopbackAddress()
+                || !IPV4_PREFIXES.contains(HexFormat.of().formatHex(bytes, 0, 12))) {
             return address;
         }
-        return InetAddress.ofLiteral("%s.%s.%s.%s".formatted(bytes[12] & 0xff, bytes[13] & 0xff, bytes[14] & 0xff, bytes[15] & 0xff));
+        return InetAddress.ofLiteral(
+                "%s.%s.%s.%s"
+                        .formatted(
+                                bytes[12] & 0xff,
+                                bytes[13] & 0xff,
+                                bytes[14] & 0xff,
+                                bytes[15] & 0xff));
     }
 }

@@ -14,7 +14,8 @@ record ExpectedChecksum(Optional<String> sha256) {
         if (text.isPresent() && !text.get().matches("[0-9a-fA-F]{64}")) {
             throw new ProblemException(
                     Problem.Code.INVALID_PARAMETER,
-                    "Parameter 'sha256' must be 64 hexadecimal digits, not '%s'. Nothing was changed.".formatted(Query.shown(text.get())),
+                    "Parameter 'sha256' must be 64 hexadecimal digits, not '%s'. Nothing was changed."
+                            .formatted(Query.shown(text.get())),
                     "Copy the publisher's SHA-256 checksum, without the file name.");
         }
         return new ExpectedChecksum(text.map(hex -> hex.toLowerCase(Locale.ROOT)));
@@ -23,7 +24,8 @@ record ExpectedChecksum(Optional<String> sha256) {
     void verify(String actual) throws IOException {
         if (sha256.isPresent() && !sha256.get().equals(actual)) {
             throw new IOException(
-                    "the file's SHA-256 is %s, but %s was expected. Check that the checksum belongs to this file, or get a new copy".formatted(actual, sha256.get()));
+                    "the file's SHA-256 is %s, but %s was expected. Check that the checksum belongs to this file, or get a new copy"
+                            .formatted(actual, sha256.get()));
         }
     }
 }

@@ -30,7 +30,8 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
                                     && uri.getUserInfo() == null
                                     && uri.getPort() != 0
                                     && uri.getPort() <= MAX_PORT
-                                    && Set.of("http", "https").contains(String.valueOf(uri.getScheme())));
+                                    && Set.of("http", "https")
+                                            .contains(String.valueOf(uri.getScheme())));
         } catch (URISyntaxException _) {
             return Optional.empty();
         }
@@ -41,7 +42,8 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
      *
      * @param allowLocal exempts the address and port of this URL, but no other redirect target
      */
-    PinnedHttpClient.Response open(URI url, boolean allowLocal) throws IOException, InterruptedException {
+    PinnedHttpClient.Response open(URI url, boolean allowLocal)
+            throws IOException, InterruptedException {
         var policy = policy();
         var first = target(url);
         var current = url;
@@ -51,7 +53,11 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
             if (refusal.isPresent() && !(allowLocal && target.equals(first))) {
                 throw new IOException(
                         "it %s to %s port %d, which is %s. Upload the file instead, or have an admin download directly from that address with --allow-local"
-                                .formatted(redirects == 0 ? "resolves" : "redirects", target.getAddress().getHostAddress(), target.getPort(), refusal.get()));
+                                .formatted(
+                                        redirects == 0 ? "resolves" : "redirects",
+                                        target.getAddress().getHostAddress(),
+                                        target.getPort(),
+                                        refusal.get()));
             }
             var response = client.get(current, target);
             if (response.status() == 200) {
@@ -70,8 +76,11 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
         try {
             var location = new URI(response.location().get().replace(" ", "%20"));
             return webAddress(from.resolve(location).toString())
-                    .filter(next -> from.getScheme().equals("http") || next.getScheme().equals("https"))
-                    .orElseThrow(() -> new IOException("it redirects to an address that is not HTTP or HTTPS, or from HTTPS to HTTP"));
+                    .filter(next ->
+                            from.getScheme().equals("http") || next.getScheme().equals("https"))
+                    .orElseThrow(() ->
+                            new IOException(
+                                    "it redirects to an address that is not HTTP or HTTPS, or from HTTPS to HTTP"));
         } catch (URISyntaxException e) {
             throw new IOException("it redirects to a malformed URL", e);
         }
@@ -91,12 +100,17 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
 
     DownloadPolicy policy() throws IOException {
         var addresses = new ArrayList<InetAddress>();
-        NetworkInterface.networkInterfaces().flatMap(NetworkInterface::inetAddresses).forEach(addresses::add);
+        NetworkInterface.networkInterfaces()
+                .flatMap(NetworkInterface::inetAddresses)
+                .forEach(addresses::add);
         var apis = new ArrayList<InetSocketAddress>();
         for (var node : nodes) {
             addresses.addAll(addressesOf(node.address()));
             webAddress(node.api())
-                    .ifPresent(api -> addressesOf(api.getHost()).forEach(address -> apis.add(new InetSocketAddress(address, port(api)))));
+                    .ifPresent(api ->
+                            addressesOf(api.getHost())
+                                    .forEach(address ->
+                                            apis.add(new InetSocketAddress(address, port(api)))));
         }
         return new DownloadPolicy(addresses, apis);
     }

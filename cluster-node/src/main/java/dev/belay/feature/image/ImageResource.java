@@ -129,7 +129,10 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
             return download(name, query, request);
         }
         if (query.flag("allowLocal", false)) {
-            throw new ProblemException(Code.INVALID_PARAMETER, "Parameter 'allowLocal' applies only to 'url'. Nothing was changed.", "Remove it.");
+            throw new ProblemException(
+                    Code.INVALID_PARAMETER,
+                    "Parameter 'allowLocal' applies only to 'url'. Nothing was changed.",
+                    "Remove it.");
         }
         var expected = ExpectedChecksum.of(query);
         var file =
@@ -143,9 +146,16 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
         CompletionStage<Source<ByteString, ?>> progress =
                 expected.sha256().isPresent()
-                        ? refuseName(name).thenApply(_ -> new RemoteImages(importer, transfers, expected).verify(name, file, by))
-                        : refuseName(name).thenCompose(_ -> api.carrier().within(importer.add(name, file, by))).thenApply(RemoteImages::progress);
-        return progress.thenApply(lines -> api.tasks().answer(request, "Add image " + name, Optional.empty(), lines));
+                        ? refuseName(name)
+                                .thenApply(_ ->
+                                        new RemoteImages(importer, transfers, expected)
+                                                .verify(name, file, by))
+                        : refuseName(name)
+                                .thenCompose(
+                                        _ -> api.carrier().within(importer.add(name, file, by)))
+                                .thenApply(RemoteImages::progress);
+        return progress.thenApply(
+                lines -> api.tasks().answer(request, "Add image " + name, Optional.empty(), lines));
     }
 
     private CompletionStage<HttpResponse> download(String name, Query query, HttpRequest request) {
@@ -160,10 +170,15 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                         "Download other addresses yourself, and upload the file."));
         boolean allowLocal = query.flag("allowLocal", false);
         if (allowLocal && !Caller.of(request).may().role().includes(Role.ADMIN)) {
-            throw new ProblemException(Caller.forbidden("Downloading from a local address requires the role admin"));
+            throw new ProblemException(
+                    Caller.forbidden("Downloading from a local address requires the role admin"));
         }
         var expected = ExpectedChecksum.of(query);
-        var download = new ImageDownload(new PinnedHttpClient(Tasks.materializer(request), Trust::ofThisMachine), InetAddress::getAllByName, api.reader().nodes());
+        var download =
+                new ImageDownload(
+                        new PinnedHttpClient(Tasks.materializer(request), Trust::ofThisMachine),
+                        InetAddress::getAllByName,
+                        api.reader().nodes());
         var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
         return refuseName(name)
                 .thenApply(_ ->
@@ -180,7 +195,8 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         var expected = ExpectedChecksum.of(Query.of(request, "sha256"));
         var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
         return refuseName(name)
-                .thenCompose(_ -> new RemoteImages(importer, transfers, expected).upload(name, request, by))
+                .thenCompose(_ ->
+                        new RemoteImages(importer, transfers, expected).upload(name, request, by))
                 .thenApply(lines ->
                         api.tasks().answer(request, "Add image " + name, Optional.empty(), lines));
     }

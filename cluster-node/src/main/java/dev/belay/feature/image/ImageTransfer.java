@@ -78,7 +78,9 @@ public final class ImageTransfer {
     /**
      * @param length negative if unknown
      */
-    void receive(InputStream in, long length, Path file, ExpectedChecksum expected, IntConsumer percent) throws IOException {
+    void receive(
+            InputStream in, long length, Path file, ExpectedChecksum expected, IntConsumer percent)
+            throws IOException {
         sweep();
         Files.createDirectories(
                 file.resolveSibling(""),

@@ -60,7 +60,13 @@ record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> trust) {
     /**
      * @param length negative if unknown
      */
-    record Response(int status, Optional<String> location, long length, InputStream body, Runnable disconnect) implements AutoCloseable {
+    record Response(
+            int status,
+            Optional<String> location,
+            long length,
+            InputStream body,
+            Runnable disconnect)
+            implements AutoCloseable {
         @Override
         public void close() throws IOException {
             disconnect.run();
@@ -75,11 +81,17 @@ record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> trust) {
                         .connectionTo(url.getHost())
                         .toPort(target.getPort())
                         .withClientConnectionSettings(
-                                ClientConnectionSettings.create(SETTINGS.withFallback(system.settings().config()))
-                                        .withTransport(ClientTransport.withCustomResolver((_, _) -> CompletableFuture.completedFuture(target))));
+                                ClientConnectionSettings.create(
+                                                SETTINGS.withFallback(system.settings().config()))
+                                        .withTransport(
+                                                ClientTransport.withCustomResolver((_, _) ->
+                                                        CompletableFuture.completedFuture(
+                                                                target))));
         var connection =
                 url.getScheme().equals("https")
-                        ? builder.withCustomHttpsConnectionContext(ConnectionContext.httpsClient(trust.get())).https()
+                        ? builder.withCustomHttpsConnectionContext(
+                                        ConnectionContext.httpsClient(trust.get()))
+                                .https()
                         : builder.http();
         var abort = KillSwitches.shared("download");
         Runnable disconnect = () -> abort.abort(new IOException("the download has ended"));
@@ -97,7 +109,11 @@ record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> trust) {
                     response.status().intValue(),
                     response.getHeader("Location").map(HttpHeader::value),
                     entity.getContentLengthOption().orElse(-1),
-                    entity.getDataBytes().runWith(StreamConverters.asInputStream(ImageTransfer.LONGEST_SILENCE).addAttributes(Attributes.inputBuffer(1, 1)), materializer),
+                    entity.getDataBytes()
+                            .runWith(
+                                    StreamConverters.asInputStream(ImageTransfer.LONGEST_SILENCE)
+                                            .addAttributes(Attributes.inputBuffer(1, 1)),
+                                    materializer),
                     disconnect);
         } catch (IOException | InterruptedException | RuntimeException e) {
             disconnect.run();
@@ -116,18 +132,22 @@ record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> trust) {
                 .addHeader(RawHeader.create("Via", "1.1 belay"));
     }
 
-    private static HttpResponse await(CompletionStage<HttpResponse> response) throws IOException, InterruptedException {
+    private static HttpResponse await(CompletionStage<HttpResponse> response)
+            throws IOException, InterruptedException {
         try {
-            return response.toCompletableFuture().get(ImageTransfer.LONGEST_SILENCE.toMillis(), TimeUnit.MILLISECONDS);
+            return response.toCompletableFuture()
+                    .get(ImageTransfer.LONGEST_SILENCE.toMillis(), TimeUnit.MILLISECONDS);
         } catch (TimeoutException e) {
             throw new IOException("the web server did not respond in time", e);
         } catch (ExecutionException e) {
             var cause = Objects.requireNonNullElse(e.getCause(), e);
             throw new IOException(
                     switch (cause) {
-                        case StreamTcpException _ -> "the connection failed. Check the host, port and firewall";
+                        case StreamTcpException _ ->
+                                "the connection failed. Check the host, port and firewall";
                         case SSLException _ -> "TLS failed: " + cause.getMessage();
-                        default -> "the web server sent no valid HTTP response. Check the scheme and port";
+                        default ->
+                                "the web server sent no valid HTTP response. Check the scheme and port";
                     },
                     e);
         }

@@ -26,9 +26,13 @@ import org.apache.pekko.stream.javadsl.StreamConverters;
 import org.apache.pekko.util.ByteString;
 
 /** Adds images whose files must first be received or verified. */
-record RemoteImages(ImageResource.Importer importer, Optional<ImageTransfer> transfers, ExpectedChecksum expected) {
+record RemoteImages(
+        ImageResource.Importer importer,
+        Optional<ImageTransfer> transfers,
+        ExpectedChecksum expected) {
     /** Returns the progress of downloading and adding an image. Nothing begins until it is read. */
-    Source<ByteString, ?> download(String name, ImageDownload download, URI url, boolean allowLocal, Asked by) {
+    Source<ByteString, ?> download(
+            String name, ImageDownload download, URI url, boolean allowLocal, Asked by) {
         var transfer = transfer();
         var file = transfer.reserve(name);
         var downloading =
@@ -36,7 +40,12 @@ record RemoteImages(ImageResource.Importer importer, Optional<ImageTransfer> tra
                         "download the image from " + url.getHost(),
                         progress -> {
                             try (var response = download.open(url, allowLocal)) {
-                                transfer.receive(response.body(), response.length(), file, expected, progress::percent);
+                                transfer.receive(
+                                        response.body(),
+                                        response.length(),
+                                        file,
+                                        expected,
+                                        progress::percent);
                             }
                         });
         return releasing(Tasks.then(downloading, _ -> add(name, file, by)), file);
@@ -51,11 +60,21 @@ record RemoteImages(ImageResource.Importer importer, Optional<ImageTransfer> tra
                         progress -> {
                             var file = Path.of(path);
                             if (!Files.isRegularFile(file)) {
-                                throw new IOException("it is missing or not a regular file. Check the path on the server");
+                                throw new IOException(
+                                        "it is missing or not a regular file. Check the path on the server");
                             }
-                            expected.verify(Checksum.of(file, Checksum.percentOf(Files.size(file), progress::percent)).sha256());
+                            expected.verify(
+                                    Checksum.of(
+                                                    file,
+                                                    Checksum.percentOf(
+                                                            Files.size(file), progress::percent))
+                                            .sha256());
                         });
-        return releasing(Tasks.then(verifying, _ -> importer.add(name, path, by).thenApply(RemoteImages::progress)), slot);
+        return releasing(
+                Tasks.then(
+                        verifying,
+                        _ -> importer.add(name, path, by).thenApply(RemoteImages::progress)),
+                slot);
     }
 
     private static Source<ByteString, ?> step(String action, ProgressJob.Work work) {
@@ -66,10 +85,16 @@ record RemoteImages(ImageResource.Importer importer, Optional<ImageTransfer> tra
                             try {
                                 work.run(progress);
                             } catch (IOException e) {
-                                var why = e.getCause() instanceof EntityStreamException || e.getCause() instanceof StreamTcpException
+                                var why =
+                                        e.getCause() instanceof EntityStreamException
+                                                        || e.getCause()
+                                                                instanceof StreamTcpException
                                                 ? "the response is truncated or malformed. Try again, or upload the file"
                                                 : e.getMessage();
-                                throw new IOException("Cannot %s: %s. Nothing was changed.".formatted(action, why), e);
+                                throw new IOException(
+                                        "Cannot %s: %s. Nothing was changed."
+                                                .formatted(action, why),
+                                        e);
                             }
                             progress.tell(Map.of("done", true));
                         });
@@ -93,7 +118,8 @@ record RemoteImages(ImageResource.Importer importer, Optional<ImageTransfer> tra
                                         body,
                                         entity.getContentLengthOption().orElse(-1),
                                         file,
-                                        expected, _ -> {});
+                                        expected,
+                                        _ -> {});
                             } catch (IOException e) {
                                 throw new ProblemException(
                                         Problem.Code.CONFLICT,
@@ -119,7 +145,10 @@ record RemoteImages(ImageResource.Importer importer, Optional<ImageTransfer> tra
     }
 
     static Source<ByteString, ?> progress(Reply<GuestStreams> begun) {
-        return Carrier.done(begun, Carrier.conflict(" Nothing was changed.", "Fix the problem and try again.")).listening();
+        return Carrier.done(
+                        begun,
+                        Carrier.conflict(" Nothing was changed.", "Fix the problem and try again."))
+                .listening();
     }
 
     private Source<ByteString, ?> releasing(Source<ByteString, ?> lines, Path file) {

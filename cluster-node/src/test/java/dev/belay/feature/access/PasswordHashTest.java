@@ -15,10 +15,12 @@ class PasswordHashTest {
     private static final String PASSWORD = "correct horse";
 
     /** Written by release 0.3.0. */
-    private static final String LEGACY = "Lp1T8txWv5nMcFt5BeMNzA==$HTNXm/xuysC+9ag9DzDhnNHwOhkh2863xxb82082VLo=";
+    private static final String LEGACY =
+            "Lp1T8txWv5nMcFt5BeMNzA==$HTNXm/xuysC+9ag9DzDhnNHwOhkh2863xxb82082VLo=";
 
     /** Written by libargon2, with a different cost, salt length and hash length. */
-    private static final String REFERENCE = "$argon2id$v=19$m=64,t=3,p=2$ZXhhbXBsZSBzYWx0$867k7Hwl1dIlVInK3PS6FYktgf9EyRFv";
+    private static final String REFERENCE =
+            "$argon2id$v=19$m=64,t=3,p=2$ZXhhbXBsZSBzYWx0$867k7Hwl1dIlVInK3PS6FYktgf9EyRFv";
 
     private static byte[] salt() {
         return Base64.getDecoder().decode(LEGACY.substring(0, LEGACY.indexOf('$')));
@@ -46,11 +48,20 @@ class PasswordHashTest {
 
     @ParameterizedTest
     @CsvSource({
-        "49152,10,4,true", "8,1,1,true", "49153,1,1,false", "64,11,1,false", "64,1,5,false",
-        "15,1,2,false", "64,0,1,false", "64,1,0,false", "4294967360,1,1,false"
+        "49152,10,4,true",
+        "8,1,1,true",
+        "49153,1,1,false",
+        "64,11,1,false",
+        "64,1,5,false",
+        "15,1,2,false",
+        "64,0,1,false",
+        "64,1,0,false",
+        "4294967360,1,1,false"
     })
     void theCostIsBounded(long memory, int iterations, int lanes, boolean isAccepted) {
-        var text = REFERENCE.replace("m=64,t=3,p=2", "m=%s,t=%s,p=%s".formatted(memory, iterations, lanes));
+        var text =
+                REFERENCE.replace(
+                        "m=64,t=3,p=2", "m=%s,t=%s,p=%s".formatted(memory, iterations, lanes));
 
         assertThat(PasswordHash.parse(text).isPresent()).isEqualTo(isAccepted);
     }
@@ -74,6 +85,7 @@ class PasswordHashTest {
 
     @Test
     void aMalformedHashFailsTheLogin() {
-        assertThat(Passwords.isRight("", Optional.of(new Secret("$"))).toCompletableFuture().join()).isFalse();
+        assertThat(Passwords.isRight("", Optional.of(new Secret("$"))).toCompletableFuture().join())
+                .isFalse();
     }
 }

@@ -16,7 +16,6 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.Random;
-import java.util.Set;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.http.javadsl.model.AttributeKeys;
@@ -31,7 +30,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Calls the routes of nodes that share a fake cluster log. No request uses the network. */
 class TokenSessionsTest {
-    private static final ActorSystem<Void> SYSTEM = ActorSystem.create(Behaviors.empty(), "sessions");
+    private static final ActorSystem<Void> SYSTEM =
+            ActorSystem.create(Behaviors.empty(), "sessions");
     private static final String TOKEN = "0123456789abcdef";
     private static final String PATH = "/api/v1/session";
 
@@ -64,12 +64,15 @@ class TokenSessionsTest {
         return new TokenSessions(log, log, () -> now, Optional.of(directory.resolve(name)));
     }
 
-    private HttpResponse call(TokenSessions node, HttpRequest request, String header, String value) throws Exception {
+    private HttpResponse call(TokenSessions node, HttpRequest request, String header, String value)
+            throws Exception {
         cluster.tokenSessions = node;
         var peer = RemoteAddress.create(InetAddress.ofLiteral("192.0.2.7"));
         return cluster.api(Limits.DEFAULT, new Endpoint("127.0.0.1", 0, gate, Optional.empty()))
                 .function(SYSTEM)
-                .apply(request.addHeader(RawHeader.create(header, value)).addAttribute(AttributeKeys.remoteAddress, peer))
+                .apply(
+                        request.addHeader(RawHeader.create(header, value))
+                                .addAttribute(AttributeKeys.remoteAddress, peer))
                 .toCompletableFuture()
                 .join();
     }
@@ -172,8 +175,13 @@ class TokenSessionsTest {
         var random = new Random(1);
         for (int i = 0; i < 1000; i++) {
             int at = random.nextInt(cookie.length());
-            var changed = cookie.substring(0, at) + (char) random.nextInt(128) + cookie.substring(at + random.nextInt(2));
-            assertThat(gate.session(changed).isPresent()).as("%s", changed).isEqualTo(changed.equals(cookie));
+            var changed =
+                    cookie.substring(0, at)
+                            + (char) random.nextInt(128)
+                            + cookie.substring(at + random.nextInt(2));
+            assertThat(gate.session(changed).isPresent())
+                    .as("%s", changed)
+                    .isEqualTo(changed.equals(cookie));
         }
     }
 }

@@ -16,7 +16,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests the rule on address literals, without name lookups or connections. */
 class DownloadPolicyTest {
     private final DownloadPolicy policy =
-            new DownloadPolicy(List.of(InetAddress.ofLiteral("10.0.0.11"), InetAddress.ofLiteral("fd00::11")), List.of(at("192.0.2.1", 8443)));
+            new DownloadPolicy(
+                    List.of(InetAddress.ofLiteral("10.0.0.11"), InetAddress.ofLiteral("fd00::11")),
+                    List.of(at("192.0.2.1", 8443)));
 
     private static InetSocketAddress at(String address, int port) {
         return new InetSocketAddress(InetAddress.ofLiteral(address), port);
@@ -24,10 +26,25 @@ class DownloadPolicyTest {
 
     @ParameterizedTest
     @CsvSource({
-        "127.0.0.1,loopback", "127.255.0.9,loopback", "2130706433,loopback", "::1,loopback", "::ffff:127.0.0.1,loopback", "::127.0.0.1,loopback",
-        "0.0.0.0,wildcard", "0.1.2.3,wildcard", "::,wildcard", "224.0.0.1,multicast", "ff02::1,multicast",
-        "169.254.169.254,link-local", "fe80::1,link-local", "64:ff9b::169.254.0.1,link-local", "fd00:ec2::254,metadata", "100.100.100.200,metadata",
-        "10.0.0.11,node", "64:ff9b::10.0.0.11,node", "fd00::11,node"
+        "127.0.0.1,loopback",
+        "127.255.0.9,loopback",
+        "2130706433,loopback",
+        "::1,loopback",
+        "::ffff:127.0.0.1,loopback",
+        "::127.0.0.1,loopback",
+        "0.0.0.0,wildcard",
+        "0.1.2.3,wildcard",
+        "::,wildcard",
+        "224.0.0.1,multicast",
+        "ff02::1,multicast",
+        "169.254.169.254,link-local",
+        "fe80::1,link-local",
+        "64:ff9b::169.254.0.1,link-local",
+        "fd00:ec2::254,metadata",
+        "100.100.100.200,metadata",
+        "10.0.0.11,node",
+        "64:ff9b::10.0.0.11,node",
+        "fd00::11,node"
     })
     void localAddressesAreRefusedOnEveryPort(String address, String kind) {
         for (int port : List.of(80, 7350, 40_000)) {
@@ -36,7 +53,15 @@ class DownloadPolicyTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"10.0.0.12", "192.168.1.1", "203.0.113.7", "fd00::12", "2001:db8::7f00:1", "64:ff9b::203.0.113.7"})
+    @ValueSource(
+            strings = {
+                "10.0.0.12",
+                "192.168.1.1",
+                "203.0.113.7",
+                "fd00::12",
+                "2001:db8::7f00:1",
+                "64:ff9b::203.0.113.7"
+            })
     void otherPrivateAndPublicAddressesAreAllowed(String address) {
         assertThat(policy.refusal(at(address, 80))).isEmpty();
     }
@@ -50,8 +75,13 @@ class DownloadPolicyTest {
     /** Unlike a literal, an AAAA record can yield a mapped address that stays in IPv6 form. */
     @Test
     void aMappedAddressFromDnsCountsAsIpv4() throws IOException {
-        var mapped = Inet6Address.getByAddress("images.test", HexFormat.of().parseHex("00000000000000000000ffff0a00000b"), 0);
+        var mapped =
+                Inet6Address.getByAddress(
+                        "images.test",
+                        HexFormat.of().parseHex("00000000000000000000ffff0a00000b"),
+                        0);
 
-        assertThat(policy.refusal(new InetSocketAddress(mapped, 80)).orElseThrow()).contains("node");
+        assertThat(policy.refusal(new InetSocketAddress(mapped, 80)).orElseThrow())
+                .contains("node");
     }
 }

@@ -33,7 +33,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** Every name resolves to loopback, where only this test's own web servers are contacted. */
 @Timeout(300)
 class ImageDownloadTest {
-    private static final ActorSystem<Void> SYSTEM = ActorSystem.create(Behaviors.empty(), "download");
+    private static final ActorSystem<Void> SYSTEM =
+            ActorSystem.create(Behaviors.empty(), "download");
     private static final InetAddress LOOPBACK = InetAddress.ofLiteral("127.0.0.1");
 
     private final List<String> lookups = new ArrayList<>();
@@ -47,7 +48,9 @@ class ImageDownloadTest {
         this.directory = directory;
         download =
                 new ImageDownload(
-                        new PinnedHttpClient(Materializer.matFromSystem(SYSTEM), () -> Trust.in(Optional.of(directory.resolve("endpoint.pem")))),
+                        new PinnedHttpClient(
+                                Materializer.matFromSystem(SYSTEM),
+                                () -> Trust.in(Optional.of(directory.resolve("endpoint.pem")))),
                         host -> {
                             lookups.add(host);
                             return new InetAddress[] {LOOPBACK};
@@ -72,9 +75,12 @@ class ImageDownloadTest {
                 "/",
                 exchange -> {
                     try (exchange) {
-                        requests.add(exchange.getRequestHeaders().getFirst("Host") + exchange.getRequestURI());
+                        requests.add(
+                                exchange.getRequestHeaders().getFirst("Host")
+                                        + exchange.getRequestURI());
                         exchange.getResponseHeaders().add("Location", location);
-                        exchange.sendResponseHeaders(exchange.getRequestURI().getPath().equals("/moved") ? 302 : 200, 0);
+                        exchange.sendResponseHeaders(
+                                exchange.getRequestURI().getPath().equals("/moved") ? 302 : 200, 0);
                         exchange.getResponseBody().write("image".getBytes(StandardCharsets.UTF_8));
                     }
                 });
@@ -93,7 +99,8 @@ class ImageDownloadTest {
     void aNameThatResolvesToLoopbackGetsNoRequest() throws IOException {
         var host = serve(HttpServer.create());
 
-        assertThatThrownBy(() -> fetch("http://" + host, false)).hasMessageContainingAll("resolves to 127.0.0.1", "loopback", "--allow-local");
+        assertThatThrownBy(() -> fetch("http://" + host, false))
+                .hasMessageContainingAll("resolves to 127.0.0.1", "loopback", "--allow-local");
         assertThat(requests).isEmpty();
     }
 
@@ -111,7 +118,8 @@ class ImageDownloadTest {
         var host = serve(HttpServer.create());
         location = "http://" + serve(HttpServer.create());
 
-        assertThatThrownBy(() -> fetch("http://" + host + "/moved", true)).hasMessageContainingAll("redirects to 127.0.0.1", "loopback");
+        assertThatThrownBy(() -> fetch("http://" + host + "/moved", true))
+                .hasMessageContainingAll("redirects to 127.0.0.1", "loopback");
         assertThat(requests).containsExactly(host + "/moved");
     }
 
@@ -127,22 +135,48 @@ class ImageDownloadTest {
     @Test
     void httpsVerifiesTheHostNameAndIsNotDowngraded() throws Exception {
         var server = HttpsServer.create();
-        server.setHttpsConfigurator(new HttpsConfigurator(SelfSignedCertificate.in(directory, "images.test", "127.0.0.1", Instant.now()).tls()));
+        server.setHttpsConfigurator(
+                new HttpsConfigurator(
+                        SelfSignedCertificate.in(
+                                        directory, "images.test", "127.0.0.1", Instant.now())
+                                .tls()));
         var host = serve(server);
         location = "http://" + host;
 
         assertThat(fetch("https://" + host, true)).isEqualTo("image");
-        assertThatThrownBy(() -> fetch("https://other." + host, true)).hasMessageContainingAll("TLS failed", "other.images.test");
-        assertThatThrownBy(() -> fetch("https://" + host + "/moved", true)).hasMessageContaining("from HTTPS to HTTP");
+        assertThatThrownBy(() -> fetch("https://other." + host, true))
+                .hasMessageContainingAll("TLS failed", "other.images.test");
+        assertThatThrownBy(() -> fetch("https://" + host + "/moved", true))
+                .hasMessageContaining("from HTTPS to HTTP");
     }
 
     @Test
     void thePolicyKnowsThisMachineAndTheOtherNodes() throws IOException {
-        var beta = new NodeInfo(new ServerName("beta"), "server", "192.0.2.2", "https://192.0.2.9", true, true, "up", Optional.empty(), List.of(), Optional.empty(), Optional.empty(), List.of(), Optional.empty());
+        var beta =
+                new NodeInfo(
+                        new ServerName("beta"),
+                        "server",
+                        "192.0.2.2",
+                        "https://192.0.2.9",
+                        true,
+                        true,
+                        "up",
+                        Optional.empty(),
+                        List.of(),
+                        Optional.empty(),
+                        Optional.empty(),
+                        List.of(),
+                        Optional.empty());
 
-        var policy = new ImageDownload(download.client(), host -> new InetAddress[] {InetAddress.ofLiteral(host)}, List.of(beta)).policy();
+        var policy =
+                new ImageDownload(
+                                download.client(),
+                                host -> new InetAddress[] {InetAddress.ofLiteral(host)},
+                                List.of(beta))
+                        .policy();
 
         assertThat(policy.nodes()).contains(LOOPBACK, InetAddress.ofLiteral("192.0.2.2"));
-        assertThat(policy.apis()).containsExactly(new InetSocketAddress(InetAddress.ofLiteral("192.0.2.9"), 443));
+        assertThat(policy.apis())
+                .containsExactly(new InetSocketAddress(InetAddress.ofLiteral("192.0.2.9"), 443));
     }
 }

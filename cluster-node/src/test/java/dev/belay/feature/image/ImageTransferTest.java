@@ -85,7 +85,10 @@ class ImageTransferTest {
     private String download(String path) {
         return node.send(
                         "PUT",
-                        PATH + "/a?allowLocal=true&url=http://127.0.0.1:" + web.getAddress().getPort() + path,
+                        PATH
+                                + "/a?allowLocal=true&url=http://127.0.0.1:"
+                                + web.getAddress().getPort()
+                                + path,
                         "",
                         "")
                 .raw()
@@ -170,15 +173,18 @@ class ImageTransferTest {
         var right = Sha256.hex(CONTENT);
         var wrong = "0".repeat(64);
 
-        for (var source : List.of(file + " --as a", file + " --upload --as b", url + " --allow-local")) {
+        for (var source :
+                List.of(file + " --as a", file + " --upload --as b", url + " --allow-local")) {
             added.clear();
             assertThat(addWithCli(source + " --sha256 " + wrong)).contains("exit 1", right, wrong);
             assertThat(added).isEmpty();
-            assertThat(addWithCli(source + " --sha256 " + right.toUpperCase(Locale.ROOT))).startsWith("exit 0");
+            assertThat(addWithCli(source + " --sha256 " + right.toUpperCase(Locale.ROOT)))
+                    .startsWith("exit 0");
             assertThat(added).containsExactly((long) CONTENT.length());
         }
         assertThat(file).exists();
-        assertThat(addWithCli(directory + " --as c --sha256 " + right)).contains("not a regular file");
+        assertThat(addWithCli(directory + " --as c --sha256 " + right))
+                .contains("not a regular file");
         assertThat(addWithCli(file + " --sha256 abc")).contains("64 hexadecimal digits");
         assertThat(download("/whole&sha256=")).contains("64 hexadecimal digits");
     }

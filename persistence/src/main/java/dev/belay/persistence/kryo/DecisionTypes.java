@@ -275,7 +275,12 @@ public final class DecisionTypes implements KryoTypes {
         registry.part(357, RevokeSession.class);
         registry.persisted(358, "access.SessionRevoked/1", SessionRevoked.class);
         registry.persisted(359, "access.state.RevokedSessions/1", RevokedSessions.class);
-        registry.since(4, TokenSession.class, RevokeSession.class, SessionRevoked.class, RevokedSessions.class);
+        registry.since(
+                4,
+                TokenSession.class,
+                RevokeSession.class,
+                SessionRevoked.class,
+                RevokedSessions.class);
     }
 
     private static void accessTypes(Registry registry) {
