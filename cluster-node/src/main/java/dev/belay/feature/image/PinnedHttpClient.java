@@ -52,7 +52,8 @@ record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> trust) {
                         max-response-reason-length = 1k
                         max-header-count = 128
                         max-header-value-length = 32k
-                        max-chunk-size = 8m
+                        # Chunks are buffered whole, and the heap is small.
+                        max-chunk-size = 2m
                       }
                     }
                     """);
