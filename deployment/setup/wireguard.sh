@@ -2,7 +2,7 @@
 # Prints a program that does WireGuard's work, for labs on machines whose kernel cannot. That of Debian 12 loses packets under
 # load, so a newer one is taken from Debian 13, unpacked into the cache.
 #
-# usage: wireguard.sh [--private | --refresh]      --private: always the cached copy, beside its copyright and packages.txt
+# usage: wireguard.sh [--refresh]
 set -euo pipefail
 # shellcheck source-path=SCRIPTDIR source=lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"

@@ -71,7 +71,8 @@ class RunningClusterTest {
     private RunningCluster cluster(List<String> vms, List<String> hit, Optional<Reach> reach) {
         var api = URI.create("http://localhost:%d".formatted(node.getAddress().getPort()));
         return RunningCluster.of(
-                ClusterApi.of(List.of(api), Optional.of("word"), Optional.empty()), new Permission(vms, hit, reach));
+                ClusterApi.of(List.of(api), Optional.of("word"), Optional.empty()),
+                new Permission(vms, hit, reach));
     }
 
     @Test

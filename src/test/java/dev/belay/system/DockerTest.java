@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -21,7 +20,13 @@ class DockerTest {
     static void buildTheImages() throws IOException {
         Script.needAJavaThatCanBePacked();
         remove(); // what a killed run has left
-        Script.run("env", "IMAGES=" + MADE, ENGINE, "--online", MADE.resolve("engine").toString(), "resources/docker/build.sh");
+        Script.run(
+                "env",
+                "IMAGES=" + MADE,
+                ENGINE,
+                "--online",
+                MADE.resolve("engine").toString(),
+                "resources/docker/build.sh");
     }
 
     @AfterAll
@@ -31,7 +36,12 @@ class DockerTest {
 
     /** Fails if the script does, which stops at its first failed check. */
     private static String run(String script) throws IOException {
-        return Script.run("env", "IMAGES=" + MADE, ENGINE, MADE.resolve("engine").toString(), "resources/docker/" + script);
+        return Script.run(
+                "env",
+                "IMAGES=" + MADE,
+                ENGINE,
+                MADE.resolve("engine").toString(),
+                "resources/docker/" + script);
     }
 
     @Test
@@ -57,7 +67,9 @@ class DockerTest {
     @Test
     void withoutTheCapabilitiesForConfinementVmsRunAndDoctorNamesThem() throws IOException {
         assertThat(run("unconfined.sh"))
-                .contains("missing capabilities: DAC_OVERRIDE, KILL, SETGID, SETPCAP, SETUID", "--cap-add");
+                .contains(
+                        "missing capabilities: DAC_OVERRIDE, KILL, SETGID, SETPCAP, SETUID",
+                        "--cap-add");
     }
 
     /** Docker drops what bridges forward, and has a place for the machine's own rules. */

@@ -69,7 +69,8 @@ class FenceContainerTest {
     void anEmptySecretAndOtherContainersAreRefused() throws IOException {
         assertThat(run("BELAY_POWER=other agent off")).contains("unknown server").endsWith(FAILED);
         assertThat(run(": >secret; agent off")).contains("at least 16").endsWith(FAILED);
-        assertRefused("echo off belay | BELAY_FENCE_SECRET_FILE= BELAY_TOKEN_FILE=secret power answer");
+        assertRefused(
+                "echo off belay | BELAY_FENCE_SECRET_FILE= BELAY_TOKEN_FILE=secret power answer");
     }
 
     @Test

@@ -58,7 +58,10 @@ class FourthReleaseDataTest extends ReleasedCluster {
     void itListsTheSameBackupsSnapshotsAndDisks() {
         awaitThat(() -> assertHolds(get("/api/v1/backups"), STORED.json("backups.json")));
         for (var vm : List.of("web", "twin")) {
-            awaitThat(() -> assertHolds(get("/api/v1/vms/" + vm + "/backups"), STORED.json("backups-" + vm + ".json")));
+            awaitThat(() ->
+                    assertHolds(
+                            get("/api/v1/vms/" + vm + "/backups"),
+                            STORED.json("backups-" + vm + ".json")));
         }
         for (var vm : List.of("web", "twin", "vault")) {
             awaitThat(() ->
@@ -71,12 +74,16 @@ class FourthReleaseDataTest extends ReleasedCluster {
     @Test
     @Order(Order.DEFAULT + 3)
     void theImportedVmUnsealsItsTpmSecret() {
-        var tpm = new GuestTpm(new Guest(get("/api/v1/vms/vault").path("address").asText()), List.of("recorded"));
+        var tpm =
+                new GuestTpm(
+                        new Guest(get("/api/v1/vms/vault").path("address").asText()),
+                        List.of("recorded"));
 
-        awaitThat(() -> onGuestNetwork(() -> {
-            tpm.assertUnsealed();
-            return true;
-        }));
+        awaitThat(() ->
+                onGuestNetwork(() -> {
+                    tpm.assertUnsealed();
+                    return true;
+                }));
     }
 
     @Test
@@ -94,6 +101,13 @@ class FourthReleaseDataTest extends ReleasedCluster {
     }
 
     private static void revert(String vm, String backup) throws IOException {
-        Script.run("../../belay", "vm", "revert", vm, backup, "--yes", "--api=" + LAB.lab().api("witness"));
+        Script.run(
+                "../../belay",
+                "vm",
+                "revert",
+                vm,
+                backup,
+                "--yes",
+                "--api=" + LAB.lab().api("witness"));
     }
 }

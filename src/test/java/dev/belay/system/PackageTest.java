@@ -34,7 +34,8 @@ class PackageTest {
                 packages.toString());
         Script.run(SCRIPT, "make", ROOT.toString());
         Script.run(
-                "sh", "-c",
+                "sh",
+                "-c",
                 "cp \"$(../../deployment/setup/release.sh --packaged)\"/packages/*.deb \"$0\"",
                 ROOT.resolve("root/released.deb").toString());
         try (var made = Files.newDirectoryStream(packages, "*.deb")) {

@@ -1,8 +1,5 @@
 package dev.belay.system;
 
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.Callable;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -24,7 +21,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.awaitility.core.ThrowingRunnable;
@@ -311,10 +310,11 @@ abstract class ReleasedCluster {
 
     /** Runs the task in a network namespace that reaches the guests' recorded addresses. */
     <T> T onGuestNetwork(Callable<T> task) throws ExecutionException, InterruptedException {
-        var result = new FutureTask<>(() -> {
-            Namespace.enter(cluster.lab().namespace(NEIGHBOUR));
-            return task.call();
-        });
+        var result =
+                new FutureTask<>(() -> {
+                    Namespace.enter(cluster.lab().namespace(NEIGHBOUR));
+                    return task.call();
+                });
         Thread.ofPlatform().start(result);
         return result.get();
     }

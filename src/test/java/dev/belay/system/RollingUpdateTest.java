@@ -119,7 +119,14 @@ class RollingUpdateTest {
         Files.writeString(foreign.resolve("vm.json"), "{}");
 
         for (var server : LAB.lab().servers()) {
-            Script.run("../../belay", "vm", "backup", "late", "--keep=1", "--to=" + backups, "--api=" + LAB.lab().api(server));
+            Script.run(
+                    "../../belay",
+                    "vm",
+                    "backup",
+                    "late",
+                    "--keep=1",
+                    "--to=" + backups,
+                    "--api=" + LAB.lab().api(server));
         }
 
         assertThat(foreign).isNotEmptyDirectory();

@@ -52,8 +52,7 @@ public final class ClusterApi implements AutoCloseable {
         }
     }
 
-    static ClusterApi of(
-            List<URI> nodes, Optional<String> token, Optional<SSLContext> trust) {
+    static ClusterApi of(List<URI> nodes, Optional<String> token, Optional<SSLContext> trust) {
         return new ClusterApi(new ApiClient(nodes, token, trust));
     }
 

@@ -1,14 +1,13 @@
 package dev.belay.chaos;
 
-import java.io.UncheckedIOException;
-import javax.net.ssl.SSLContext;
-import dev.belay.tls.Trust;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.chaos.RunningCluster.Permission;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions.Progress;
+import dev.belay.tls.Trust;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,6 +19,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
 /** The cluster of {@code deployment/docker/compose.yaml}, brought up for this, with three VMs. */
@@ -134,7 +134,15 @@ final class DockerCluster implements TestedCluster {
 
     /** Trusts the nodes' self-signed certificates. */
     private static SSLContext trust() {
-        var certificates = NODES.stream().map(node -> docker("exec", CONTAINER + node, "cat", "/var/lib/belay/endpoint.pem")).toList();
+        var certificates =
+                NODES.stream()
+                        .map(node ->
+                                docker(
+                                        "exec",
+                                        CONTAINER + node,
+                                        "cat",
+                                        "/var/lib/belay/endpoint.pem"))
+                        .toList();
         try {
             var file = Files.createTempFile("belay-chaos", ".pem");
             try {

@@ -33,7 +33,10 @@ final class EndpointSettings {
         var token = settings.file(TOKEN).flatMap(settings::token);
         var tls = settings.tls();
         if (mistakes.isEmpty() && config.getBoolean(REMOTE) && token.isEmpty()) {
-            mistakes.add(config, REMOTE, TOKEN + " must also be set, or anyone could control the cluster");
+            mistakes.add(
+                    config,
+                    REMOTE,
+                    TOKEN + " must also be set, or anyone could control the cluster");
         }
         return mistakes.isEmpty()
                 ? Optional.of(

@@ -110,7 +110,11 @@ final class Features {
         endpoint.outside()
                 .ifPresent(outside ->
                         run.accept(
-                                RemoteEndpoint.keep(node.system(), outside, this::api, this::allowsRemoteLogin)));
+                                RemoteEndpoint.keep(
+                                        node.system(),
+                                        outside,
+                                        this::api,
+                                        this::allowsRemoteLogin)));
     }
 
     private boolean allowsRemoteLogin() {

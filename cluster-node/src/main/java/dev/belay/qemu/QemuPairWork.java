@@ -128,7 +128,10 @@ final class QemuPairWork implements PairWork {
             shared.specCheck().refuseUnfit(shared.legs().withoutSpentImages(spec));
             replica.record(replica.manifest().withSpec(spec));
             mirror.waitsAt(
-                    starts.startOf(replica, attempt, shared.qemus().forPeerOf(primary, purpose, spec))
+                    starts.startOf(
+                                    replica,
+                                    attempt,
+                                    shared.qemus().forPeerOf(primary, purpose, spec))
                             .besideMirror(shared.names().taps(spec)));
         } else {
             // First: once the address says "mirror", nobody looks for a guest beside it any more.

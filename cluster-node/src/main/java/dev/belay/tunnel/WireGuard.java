@@ -70,11 +70,12 @@ public record WireGuard(Engine engine, String why) {
     public Optional<String> remedy() {
         return Optional.of(
                         switch (why) {
-case NO_WG -> "Install the wireguard-tools package";
-case NO_PERMISSION -> "Run as root. In Docker, add --cap-add NET_ADMIN";
-case NO_TUN -> "Run modprobe tun. In Docker, add --device /dev/net/tun";
-default -> "Use a kernel with WireGuard (Linux 5.6 or newer), or install wireguard-go";
-})
+                            case NO_WG -> "Install the wireguard-tools package";
+                            case NO_PERMISSION -> "Run as root. In Docker, add --cap-add NET_ADMIN";
+                            case NO_TUN -> "Run modprobe tun. In Docker, add --device /dev/net/tun";
+                            default ->
+                                    "Use a kernel with WireGuard (Linux 5.6 or newer), or install wireguard-go";
+                        })
                 .filter(_ -> !works());
     }
 }

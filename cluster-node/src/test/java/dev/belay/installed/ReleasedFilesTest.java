@@ -1,12 +1,7 @@
 package dev.belay.installed;
 
-import java.net.URLClassLoader;
-import java.net.URL;
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
@@ -21,6 +16,8 @@ import dev.belay.qemu.pair.PairState;
 import dev.belay.qemu.replica.Manifest;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
+import java.net.URL;
+import java.net.URLClassLoader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,6 +27,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -120,13 +118,22 @@ class ReleasedFilesTest {
         var manifest = Manifest.starting(right, spec, List.of("bly0.0"), List.of()).toRunning();
 
         try (var released = lastRelease()) {
-            var mapper = released.loadClass(StoredJson.class.getName()).getField("MAPPER").get(null);
-            var read = mapper.getClass().getMethod("readValue", String.class, Class.class)
-                    .invoke(mapper, StoredJson.MAPPER.writeValueAsString(manifest), released.loadClass(Manifest.class.getName()));
-            var written = (String) mapper.getClass().getMethod("writeValueAsString", Object.class).invoke(mapper, read);
+            var mapper =
+                    released.loadClass(StoredJson.class.getName()).getField("MAPPER").get(null);
+            var read =
+                    mapper.getClass()
+                            .getMethod("readValue", String.class, Class.class)
+                            .invoke(
+                                    mapper,
+                                    StoredJson.MAPPER.writeValueAsString(manifest),
+                                    released.loadClass(Manifest.class.getName()));
+            var written =
+                    (String)
+                            mapper.getClass()
+                                    .getMethod("writeValueAsString", Object.class)
+                                    .invoke(mapper, read);
 
-            assertThat(StoredJson.MAPPER.readValue(written, Manifest.class))
-                    .isEqualTo(manifest);
+            assertThat(StoredJson.MAPPER.readValue(written, Manifest.class)).isEqualTo(manifest);
         }
     }
 }

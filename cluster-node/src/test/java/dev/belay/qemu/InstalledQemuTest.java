@@ -44,7 +44,8 @@ class InstalledQemuTest {
     private InstalledQemu installed() {
         var settings = NoQemu.in(dir, Optional.empty());
         return new InstalledQemu(
-                new QemuFolders(new Installation(settings), OtherQemus.NONE, new KnownReplicas(), () -> 4),
+                new QemuFolders(
+                        new Installation(settings), OtherQemus.NONE, new KnownReplicas(), () -> 4),
                 version::get);
     }
 

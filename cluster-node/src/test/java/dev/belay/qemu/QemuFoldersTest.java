@@ -74,7 +74,8 @@ class QemuFoldersTest {
                         return Optional.of("pc-i440fx-11.1");
                     }
                 },
-                new KnownReplicas(), () -> clusterVersion);
+                new KnownReplicas(),
+                () -> clusterVersion);
     }
 
     @Test
@@ -105,9 +106,7 @@ class QemuFoldersTest {
     void whatGoesOnWithAVmStartsInItsBuildOrIsRefused() throws IOException {
         install("11.1.3-a", 1);
         install("11.2.0-c", 3);
-        assertThat(peer(PairPurpose.LOCKSTEP).version())
-                .as("nobody says")
-                .isEqualTo("11.2.0");
+        assertThat(peer(PairPurpose.LOCKSTEP).version()).as("nobody says").isEqualTo("11.2.0");
 
         there = Optional.of("11.1.3-a");
         assertThat(peer(PairPurpose.LOCKSTEP).version()).isEqualTo("11.1.3");
@@ -167,7 +166,8 @@ class QemuFoldersTest {
     void aQemuFromElsewhereIsTheOnlyOne() throws IOException {
         install("11.1.3-a", 1);
         var own = new Installation(NoQemu.in(dir, Optional.empty()));
-        var folders = new QemuFolders(own, OtherQemus.NONE, new KnownReplicas(), () -> clusterVersion);
+        var folders =
+                new QemuFolders(own, OtherQemus.NONE, new KnownReplicas(), () -> clusterVersion);
 
         assertThat(folders.usable()).isEmpty();
         assertThat(folders.forNew()).isSameAs(own);

@@ -36,7 +36,9 @@ class TunnelSetupTest {
         var withoutTun =
                 WireGuard.here(
                         (_, command) ->
-                                new SystemTools.Printed(command.contains("--version"), "Error: Unknown device type."),
+                                new SystemTools.Printed(
+                                        command.contains("--version"),
+                                        "Error: Unknown device type."),
                         "wireguard-go");
 
         assertThat(withoutCapability.remedy().orElseThrow()).contains("--cap-add NET_ADMIN");

@@ -41,7 +41,8 @@ public final class StatusCommands {
                         if (!session.json()) {
                             session.client()
                                     .find("/cluster/encryption")
-                                    .ifPresent(state -> warnIfUnencrypted(session.out(), state.body()));
+                                    .ifPresent(state ->
+                                            warnIfUnencrypted(session.out(), state.body()));
                         }
                     });
             return act.get() ? Target.FAILED : code;
@@ -54,9 +55,18 @@ public final class StatusCommands {
             }
             boolean begun = encryption.path("wanted").asBoolean();
             out.println();
-            out.println(begun ? "Encryption of cluster traffic is incomplete" : "Cluster traffic is not encrypted");
-            line(out, "Risk", "Anyone on the cluster network, and any user of a node, can read and change VM disks and control the cluster without logging in.");
-            line(out, "What to do", begun
+            out.println(
+                    begun
+                            ? "Encryption of cluster traffic is incomplete"
+                            : "Cluster traffic is not encrypted");
+            line(
+                    out,
+                    "Risk",
+                    "Anyone on the cluster network, and any user of a node, can read and change VM disks and control the cluster without logging in.");
+            line(
+                    out,
+                    "What to do",
+                    begun
                             ? "Start all nodes, and run belay doctor on each."
                             : "Run belay cluster encrypt, or keep the cluster network and the nodes private.");
             out.flush();

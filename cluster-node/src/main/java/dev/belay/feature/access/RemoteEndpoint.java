@@ -1,6 +1,5 @@
 package dev.belay.feature.access;
 
-import java.util.function.BooleanSupplier;
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
 import dev.belay.http.Endpoint;
@@ -10,6 +9,7 @@ import dev.belay.tls.SelfSignedCertificate;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.concurrent.ExecutionException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.http.javadsl.server.Route;

@@ -27,7 +27,8 @@ public final class AlertFeature {
     /**
      * @param allowsRemoteLogin whether people can log in from other machines
      */
-    public static Feature of(NodeContext node, Endpoint endpoint, BooleanSupplier allowsRemoteLogin) {
+    public static Feature of(
+            NodeContext node, Endpoint endpoint, BooleanSupplier allowsRemoteLogin) {
         var settings = node.settings();
         var self = settings.self();
         var ways =

@@ -1,12 +1,12 @@
 package dev.belay.persistence.kryo.testing;
 
-import java.util.Objects;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Objects;
 
 /**
  * Belay's own classes as a release had them, beside the present ones. What they use of others is
@@ -18,9 +18,14 @@ public final class ReleasedBuild extends URLClassLoader {
     }
 
     public static ReleasedBuild last() {
-        var checkout = Objects.requireNonNull(System.getenv("BELAY_RELEASE"), "Run this test with ./belay test");
+        var checkout =
+                Objects.requireNonNull(
+                        System.getenv("BELAY_RELEASE"), "Run this test with ./belay test");
         try (var files = Files.list(Path.of(checkout, "target/lib"))) {
-            return new ReleasedBuild(files.filter(jar -> jar.toFile().getName().startsWith("belay-")).map(ReleasedBuild::url).toArray(URL[]::new));
+            return new ReleasedBuild(
+                    files.filter(jar -> jar.toFile().getName().startsWith("belay-"))
+                            .map(ReleasedBuild::url)
+                            .toArray(URL[]::new));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
