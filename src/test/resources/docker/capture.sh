@@ -14,8 +14,10 @@ tcpdump -i "$bridge" -B 262144 -U -w - >"$capture" 2>"$capture.log" &
 tcpdump=$!
 eventually grep -s listening "$capture.log"
 compose up --detach
-all_encrypted
+for node in 11 12 13; do refute connects "10.94.0.$node" 7356; done
 start_cluster_with_vm
+all_encrypted
+refute prints ncrypt belay status
 
 token=$(docker exec belay-witness cat /etc/belay/shared/token)
 fence_secret=$(docker exec belay-power cat /etc/belay/fencing/secret)
@@ -44,7 +46,7 @@ for text in written-while-encrypted 'Linux version' "$token" "$fence_secret"; do
 echo "Without encryption, the same capture does show guest data."
 await_protected
 belay cluster encrypt --off
-prints 'not encrypted' belay status
+eventually prints 'not encrypted' belay status
 ask_guest 8 written-in-cleartext
 eventually captured written-in-cleartext
 kill "$tcpdump"

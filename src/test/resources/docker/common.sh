@@ -34,7 +34,7 @@ boot_id() { ask_guest 9 '' | grep -o '^[^ ]*'; }
 await_protected() { eventually prints ' PROTECTED' belay vm list; }
 server_of_vm() { belay vm list | awk 'NR == 2 { print $6 }'; }
 other_server() { if [ "$1" = alpha ]; then echo bravo; else echo alpha; fi; }
-all_encrypted() { [ "$(belay server list | grep -c ' encrypted')" = 3 ] && ! prints 'ncrypt' belay status; }
+all_encrypted() { [ "$(belay cluster keys --json | grep -o '"encrypted":true,"closed":true' | wc -l)" = 3 ]; }
 
 fence() { # <action> <server> [<node that asks>]
   printf 'action=%s\nplug=belay-%s\nip=10.94.0.14\n' "$1" "$2" |

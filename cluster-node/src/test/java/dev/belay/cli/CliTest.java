@@ -153,15 +153,6 @@ class CliTest {
     }
 
     @Test
-    void statusSaysWhatAnUnencryptedClusterExposes() {
-        belay("status");
-        assertThat(out()).contains("not encrypted", "control the cluster", "belay cluster encrypt");
-
-        belay("status --json");
-        assertThat(out()).doesNotContain("not encrypted");
-    }
-
-    @Test
     void whatWouldHappenIsSaid() {
         belay("vm create -f " + spec);
 
@@ -782,7 +773,7 @@ class CliTest {
 
     @Test
     void whatStaysOnAServerIsTold() {
-        node.admin.upgradeBeta();
+        node.admin.giveBetaAnOlderQemu();
         belay("vm create -f " + spec);
         assertThat(belay("server maintenance alpha --timeout 20")).isEqualTo(1);
         assertThat(err())
@@ -797,7 +788,7 @@ class CliTest {
     @Test
     void nothingIsConcludedBeforeTheOrderIsSeen() {
         node.admin.emptyAlpha();
-        node.admin.upgradeBeta();
+        node.admin.giveBetaAnOlderQemu();
         belay("vm create -f " + spec);
         node.admin.lag(3);
         assertThat(belay("server maintenance alpha --timeout 20")).isEqualTo(1);

@@ -353,8 +353,8 @@ public final class FakeAdmin
     }
 
     /** No VM that runs on alpha could go on there from then on. */
-    public void upgradeBeta() {
-        ofBeta = new Qemu("11.2.0", "pc-i440fx-11.2", "kvm", "default", Optional.empty());
+    public void giveBetaAnOlderQemu() {
+        ofBeta = new Qemu("11.1.2", "pc-i440fx-11.1", "kvm", "default", Optional.empty());
     }
 
     /** No VM has any memory there. */

@@ -38,38 +38,8 @@ public final class StatusCommands {
                         var answer = session.client().get("/concerns");
                         act.set(answer.body().path("act").asBoolean());
                         session.print(answer, () -> tell(session.out(), answer.body()));
-                        if (!session.json()) {
-                            session.client()
-                                    .find("/cluster/encryption")
-                                    .ifPresent(state ->
-                                            warnIfUnencrypted(session.out(), state.body()));
-                        }
                     });
             return act.get() ? Target.FAILED : code;
-        }
-
-        /** This leaves the exit code alone, because an isolated network is a valid choice. */
-        private static void warnIfUnencrypted(PrintWriter out, JsonNode encryption) {
-            if (encryption.path("closed").asBoolean()) {
-                return;
-            }
-            boolean begun = encryption.path("wanted").asBoolean();
-            out.println();
-            out.println(
-                    begun
-                            ? "Encryption of cluster traffic is incomplete"
-                            : "Cluster traffic is not encrypted");
-            line(
-                    out,
-                    "Risk",
-                    "Anyone on the cluster network, and any user of a node, can read and change VM disks and control the cluster without logging in.");
-            line(
-                    out,
-                    "What to do",
-                    begun
-                            ? "Start all nodes, and run belay doctor on each."
-                            : "Run belay cluster encrypt, or keep the cluster network and the nodes private.");
-            out.flush();
         }
 
         private static void tell(PrintWriter out, JsonNode status) {

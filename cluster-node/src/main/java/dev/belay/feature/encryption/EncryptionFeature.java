@@ -1,5 +1,6 @@
 package dev.belay.feature.encryption;
 
+import dev.belay.cluster.Singletons;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.http.ApiContext;
@@ -13,6 +14,8 @@ public final class EncryptionFeature {
     private EncryptionFeature() {}
 
     public static Feature of(NodeContext node, Tunnel tunnel) {
+        // A node that is still reading the cluster log would raise a false alarm.
+        node.notices().add(() -> node.reader().isCurrent() ? EncryptionNotice.of(node.reader().state(Singletons.ENCRYPTION)) : List.of());
         return new Feature(
                 EncryptionFeature::resources,
                 new PeriodicTask(

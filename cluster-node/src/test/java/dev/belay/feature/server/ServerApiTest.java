@@ -105,7 +105,7 @@ class ServerApiTest {
     @Test
     void aServerInMaintenanceTellsWhatIsLeftOnIt() {
         node.create("web");
-        node.admin.upgradeBeta();
+        node.admin.giveBetaAnOlderQemu();
 
         var begun = node.post("/api/v1/servers/alpha/maintenance");
 

@@ -1,0 +1,32 @@
+package dev.belay.feature.encryption;
+
+import dev.belay.decision.encryption.Encryption;
+import dev.belay.decision.status.Concern;
+import java.util.List;
+import java.util.Optional;
+
+/** Says what an unencrypted cluster exposes. It raises no alert: an isolated network is valid. */
+final class EncryptionNotice {
+    private EncryptionNotice() {}
+
+    static List<Concern> of(Encryption state) {
+        if (state.closed()) {
+            return List.of();
+        }
+        return List.of(
+                new Concern(
+                        "access/encryption",
+                        Concern.Kind.ACCESS,
+                        Concern.Urgency.NONE,
+                        Optional.empty(),
+                        state.wanted()
+                                ? "Encryption of cluster traffic is incomplete"
+                                : "Cluster traffic is not encrypted",
+                        "Anyone on the cluster network, and any user of a node, can read and change VM disks and control the cluster without logging in.",
+                        state.wanted()
+                                ? "Start all nodes, and run belay doctor on each."
+                                : "Run belay cluster encrypt, or keep the cluster network and the nodes private.",
+                        List.of(),
+                        List.of()));
+    }
+}
