@@ -21,6 +21,17 @@ public final class QemuVersions {
         return series(one).equals(series(other));
     }
 
+    /**
+     * Whether a guest can migrate between these QEMU versions. Its machine type pins the features
+     * of a named CPU model, but "host" and "max" get whatever each release supports.
+     */
+    public static boolean canMigrate(String from, String to, String cpu) {
+        return from.equals(to)
+                || (isNewer(to, from)
+                        && (isSameSeries(from, to)
+                                || !cpu.matches("(host|max)(,.*)?")));
+    }
+
     private static String series(String version) {
         return version.replaceFirst("\\.\\d+$", "");
     }

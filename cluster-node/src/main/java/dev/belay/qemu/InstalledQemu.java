@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.decision.QemuVersions;
 import dev.belay.decision.Qemu;
 import dev.belay.model.Firmware;
 import dev.belay.model.PairPurpose;
@@ -180,7 +181,7 @@ final class InstalledQemu {
         var cpu = QemuCommand.cpu(settings, spec);
         boolean isCompatible =
                 purpose == PairPurpose.MIGRATION
-                        ? QemuFolders.canMigrate(runs, waits.version(), cpu)
+                        ? QemuVersions.canMigrate(runs, waits.version(), cpu)
                         : runs.equals(waits.version());
         if (!isCompatible) {
             throw new HypervisorException(

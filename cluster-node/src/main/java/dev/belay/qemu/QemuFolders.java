@@ -96,18 +96,7 @@ final class QemuFolders implements QemuBuilds {
         int source = newestFirst.indexOf(from);
         int target = buildOf(to.settings().system()).map(newestFirst::indexOf).orElse(0);
         return (source < 0 || target < source)
-                && canMigrate(version(from), to.version(), QemuCommand.cpu(to.settings(), spec));
-    }
-
-    /**
-     * Whether a guest can migrate between these QEMU versions. Its machine type pins the features
-     * of a named CPU model, but "host" and "max" get whatever each release supports.
-     */
-    static boolean canMigrate(String from, String to, String cpu) {
-        return from.equals(to)
-                || (QemuVersions.isNewer(to, from)
-                        && (QemuVersions.isSameSeries(from, to)
-                                || !cpu.matches("(host|max)(,.*)?")));
+                && QemuVersions.canMigrate(version(from), to.version(), QemuCommand.cpu(to.settings(), spec));
     }
 
     private Optional<String> remoteMachineType(RunRight replica) {

@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.decision.QemuVersions;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -153,9 +154,9 @@ class QemuFoldersTest {
 
     @Test
     void aGuestWithTheHostCpuMigratesOnlyToPatchReleases() {
-        assertThat(QemuFolders.canMigrate("11.1.3", "11.1.4", "host")).isTrue();
-        assertThat(QemuFolders.canMigrate("11.1.3", "11.2.0", "host,pmu=off")).isFalse();
-        assertThat(QemuFolders.canMigrate("11.1.3", "11.2.0", "EPYC")).isTrue();
+        assertThat(QemuVersions.canMigrate("11.1.3", "11.1.4", "host")).isTrue();
+        assertThat(QemuVersions.canMigrate("11.1.3", "11.2.0", "host,pmu=off")).isFalse();
+        assertThat(QemuVersions.canMigrate("11.1.3", "11.2.0", "EPYC")).isTrue();
     }
 
     private Installation peer(PairPurpose purpose) {

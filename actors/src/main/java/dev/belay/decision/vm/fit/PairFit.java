@@ -247,6 +247,12 @@ public final class PairFit {
                                             ? "a VM cannot migrate to an older version"
                                             : "the versions must match"));
         }
+        var model = spec.hardware().cpu().orElseGet(() -> CpuIdentity.parse(one.cpu()).model());
+        if (!QemuVersions.canMigrate(one.version(), other.version(), model)) {
+            return Optional.of(
+                    "has QEMU %s but %s has %s, and CPU model %s may differ between them (stop and start the VM instead)"
+                            .formatted(other.version(), first.name(), one.version(), model));
+        }
         // A newer QEMU has a newer default type, but the VM keeps its own.
         if (!isUpgrade && !one.machine().equals(other.machine())) {
             return Optional.of(

@@ -83,6 +83,17 @@ class PairFitTest {
     }
 
     @Test
+    void withTheHostsCpuAVmMigratesOnlyToAPatchRelease() {
+        var spec = VmSpec.of(new VmName("web"), 64);
+        var source = view(ALPHA, I2, 8192, new Qemu("11.1.3", "pc", "kvm", "host", Optional.empty()));
+        var patch = view(BETA, I1, 8192, new Qemu("11.1.4", "pc", "kvm", "host", Optional.empty()));
+        var minor = view(BETA, I1, 8192, new Qemu("11.2.0", "pc", "kvm", "host", Optional.empty()));
+
+        assertThat(PairFit.second(spec, PairPurpose.MIGRATION, source, patch)).isEmpty();
+        assertThat(PairFit.second(spec, PairPurpose.MIGRATION, source, minor)).isPresent();
+    }
+
+    @Test
     void aNewerQemuAcceptsAMigrationButNoSecondary() {
         var spec = VmSpec.of(new VmName("web"), 64);
         var next = new Qemu("11.2.0", "pc-i440fx-11.2", "kvm", QEMU.cpu(), Optional.empty());
