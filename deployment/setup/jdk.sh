@@ -97,7 +97,7 @@ main() {
   local home
   if [ "${1:-}" != --refresh ]; then
     home=$(installed_jdk) || home=$(cached "$recipe" "JDK $needed (420 MB)")
-    warn_if_untested jdk "$(jdk_version "$home")" JAVA_HOME
+    warn_if_untested jdk "$(jdk_version "$home")"
     echo "$home"
   elif home=$(installed_jdk); then
     lock debian

@@ -82,6 +82,12 @@ fetch() {
   version=$(qemu_version "$copy/bin/qemu-system-x86_64")
   at_least "$version" "$needed" ||
     die "the mirror has QEMU $version, but $needed is required. Set BELAY_DEBIAN_MIRROR to an up-to-date mirror"
+  if [ "${BELAY_REFRESH:-}" != untested ] && ! is_tested qemu "$version" &&
+    [ -d "$current" ] && is_tested qemu "$(qemu_version "$current/bin/qemu-img")"; then
+    warn "keeping the tested QEMU, which gets no more security fixes: the mirror has only $version." \
+      "Update Belay, or take that version with: BELAY_REFRESH=untested ./belay refresh"
+    return
+  fi
   make_current "$copy" "qemu-$version"
 }
 
@@ -90,7 +96,7 @@ main() {
   if [ "${1:-}" = --refresh ]; then
     cached "$recipe" QEMU --refresh
     qemu=$(cached "$recipe" QEMU --found)
-    [ -z "$qemu" ] || warn_if_untested qemu "$(qemu_version "$qemu/bin/qemu-img")" BELAY_QEMU
+    [ -z "$qemu" ] || warn_if_untested qemu "$(qemu_version "$qemu/bin/qemu-img")"
     return
   fi
   if [ "${1:-}" = --private ] || ! qemu=$(system_qemu); then
@@ -98,7 +104,7 @@ main() {
     [ -n "$qemu" ] || return 0
     qemu+=/bin/qemu-system-x86_64
   fi
-  [ "${1:-}" = --found ] || warn_if_untested qemu "$(qemu_version "$qemu")" BELAY_QEMU
+  [ "${1:-}" = --found ] || warn_if_untested qemu "$(qemu_version "$qemu")"
   echo "$qemu"
 }
 

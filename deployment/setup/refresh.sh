@@ -12,6 +12,7 @@ usage: ./belay refresh
 
 Fetch Debian's updates, including security fixes, for the cached QEMU, JDK, WireGuard tools and test guest.
 Old copies are kept, so running VMs and nodes are not affected. See docs/update.md for how to switch them.
+A tested QEMU is replaced by an untested one only with BELAY_REFRESH=untested.
 
 ./belay package does this first, unless BELAY_REFRESH=no is set.
 HELP
@@ -35,4 +36,4 @@ refresh() { # <script>
 }
 
 for script in qemu.sh jdk.sh wg.sh wireguard.sh ../guest/build.sh; do refresh $script; done
-say "the downloads in $belay_cache are up to date"
+say "the downloads in $belay_cache are refreshed"

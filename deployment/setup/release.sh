@@ -21,7 +21,13 @@ build() {
   touch "$checkout/.built"
 }
 
+# The release's own scripts would fetch any QEMU version, and find no mirror on a cloud image.
 package() {
+  local qemu
+  qemu=$("$root/deployment/setup/qemu.sh" --private)
+  [ -e "$belay_cache/qemu-11.1-5" ] || cp -al "${qemu%/bin/*}" "$belay_cache/qemu-11.1-5"
+  BELAY_DEBIAN_MIRROR=$(debian_mirror)
+  export BELAY_DEBIAN_MIRROR
   BELAY_PACKAGE_LEVEL=1 "$checkout/belay" package --only deb --out "$checkout/packages"
   touch "$checkout/.packaged"
 }

@@ -11,9 +11,9 @@ tested_series() { # qemu | jdk
 
 is_tested() { [[ $2. = "$(tested_series "$1")".* ]]; } # qemu | jdk <version>
 
-warn_if_untested() { # qemu | jdk <version> <variable that selects another>
+warn_if_untested() { # qemu | jdk <version>
   is_tested "$1" "$2" ||
-    warn "${1^^} $2 is untested: Belay is tested with $(tested_series "$1"). Run ./belay test before relying on it, or set $3"
+    warn "${1^^} $2 is untested: Belay is tested with $(tested_series "$1"). Run ./belay test before relying on it"
 }
 
 qemu_version() { "$1" --version | sed -n '1s/.*version \([0-9.]*\).*/\1/p'; } # <program>

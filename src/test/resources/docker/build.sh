@@ -12,4 +12,5 @@ docker save -o "$IMAGES/compose.tar" belay:latest
 "$checkout/belay" package --only image --out "$IMAGES/packages"
 
 release=$("$checkout/deployment/setup/release.sh" --packaged)
-compgen -G "$release/packages/*-docker.tar.gz" || "$release/deployment/docker/build.sh" "$release/packages"
+compgen -G "$release/packages/*-docker.tar.gz" ||
+  BELAY_DEBIAN_MIRROR=$(bash -c '. "$0" && debian_mirror' "$checkout/deployment/setup/lib.sh") "$release/deployment/docker/build.sh" "$release/packages"

@@ -97,6 +97,20 @@ class SetupScriptsTest {
     }
 
     @Test
+    void aRefreshReplacesTheTestedQemuOnlyOnRequest() throws IOException {
+        assertThat(run("""
+                                add_qemu trixie-backports "$(tested_series qemu).77"
+                                tested=$("$belay_setup/qemu.sh" --private)
+                                add_qemu trixie-backports 99.0.0
+                                "$belay_setup/qemu.sh" --refresh
+                                [ "$("$belay_setup/qemu.sh" --private)" = "$tested" ]
+                                BELAY_REFRESH=untested "$belay_setup/qemu.sh" --refresh
+                                "$belay_setup/qemu.sh" --private
+                                """))
+                .containsSubsequence("keeping the tested QEMU", "/qemu-99.0.0-");
+    }
+
+    @Test
     void anUntestedQemuIsNamedByItsVersionAndCausesAWarning() throws IOException {
         assertThat(run("add_qemu trixie-backports 99.0.0; \"$belay_setup/qemu.sh\" --private"))
                 .contains("/qemu-99.0.0-", "QEMU 99.0.0 is untested");
