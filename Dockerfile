@@ -17,7 +17,7 @@ HEALTHCHECK --interval=5s --timeout=5s --start-period=10m CMD ["/usr/lib/belay/d
 ENTRYPOINT ["/usr/lib/belay/docker/belay-init"]
 
 # `./belay package` builds this target, with its staged files as the context. Its image and packages then have the same
-# QEMU build, which lockstep between them requires.
+# QEMU version, which lockstep between them requires.
 FROM runtime AS staged
 COPY . /
 

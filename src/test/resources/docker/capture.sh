@@ -49,6 +49,7 @@ belay cluster encrypt --off
 eventually prints 'not encrypted' belay status
 ask_guest 8 written-in-cleartext
 eventually captured written-in-cleartext
+docker exec belay-witness sh -c 'touch /run/belay-awaits-encryption && /usr/lib/belay/docker/health'
 kill "$tcpdump"
 wait "$tcpdump"
 grep '^0 packets dropped by kernel' "$capture.log"

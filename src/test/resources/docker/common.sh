@@ -3,6 +3,7 @@
 set -eu
 checkout=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../../.." && pwd -P)
 compose_file=$checkout/compose.yaml
+power_address=10.94.0.14
 
 compose() { docker-compose -f "$compose_file" "$@" 2>&1; }
 belay() { docker exec belay-witness belay "$@"; }
@@ -36,9 +37,9 @@ server_of_vm() { belay vm list | awk 'NR == 2 { print $6 }'; }
 other_server() { if [ "$1" = alpha ]; then echo bravo; else echo alpha; fi; }
 all_encrypted() { [ "$(belay cluster keys --json | grep -o '"encrypted":true,"closed":true' | wc -l)" = 3 ]; }
 
-fence() { # <action> <server> [<node that asks>]
-  printf 'action=%s\nplug=belay-%s\nip=10.94.0.14\n' "$1" "$2" |
-    docker exec -i "belay-${3:-witness}" /usr/lib/belay/docker/fence-container
+fence() { # <action> <server>
+  printf 'action=%s\nplug=belay-%s\nip=%s\n' "$1" "$2" "$power_address" |
+    docker exec -i belay-witness /usr/lib/belay/docker/fence-container
 }
 
 start_cluster_with_vm() {

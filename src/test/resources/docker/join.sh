@@ -34,7 +34,7 @@ bravo=("${common[@]}" "${encryption[@]}" --network host -v bravo:/var/lib/belay 
 for capability in NET_RAW SYS_PTRACE DAC_OVERRIDE KILL SETGID SETPCAP SETUID; do bravo+=(--cap-add "$capability"); done
 witness=("${common[@]}" --network cluster --ip 10.95.0.13 -v witness:/var/lib/belay -v witness-etc:/etc/belay)
 
-prints container docker run --rm "${bravo[@]}" belay belay join --name bravo 10.95.0.11 "$(join_token)"
+prints "has joined the cluster. Start the node's container" docker run --rm "${bravo[@]}" belay belay join --name bravo 10.95.0.11 "$(join_token)"
 docker run --detach --name belay-bravo "${bravo[@]}" belay
 eventually docker exec belay-bravo /usr/lib/belay/docker/health
 
@@ -53,3 +53,15 @@ for _ in there back; do
   belay vm move hello "$target" --wait
   eventually prints "$target" server_of_vm
 done
+
+echo "Fencing is confirmed even if the tunnel ends with the container."
+docker exec belay-bravo /usr/lib/belay/make-token /etc/belay/fence-secret
+docker cp belay-bravo:/etc/belay/fence-secret - | docker cp - belay-witness:/etc/belay/
+docker run --detach --name belay-power --network host --cap-drop ALL --no-healthcheck \
+  -e BELAY_POWER=belay-bravo -e BELAY_POWER_ADDRESS=10.95.0.1 -v "$BELAY_DOCKER_SOCKET:/var/run/docker.sock" \
+  -v bravo-etc:/etc/belay:ro --entrypoint /usr/lib/belay/docker/power belay
+power_address=10.95.0.1
+eventually fence status bravo
+fence off bravo
+
+prints 'traffic is encrypted' docker run --rm --network cluster "${encryption[@]}" belay belay init --encrypted --name other

@@ -44,7 +44,13 @@ final class TunnelDevice {
     private static final int TRIAL = 7352;
 
     private static final int BY_WIRE = 7353;
-    private static final int BY_WIRE_RULES = 3;
+    private static final int BY_WIRE_RULES = 5;
+
+    /**
+     * Container fencing bypasses the tunnel, which may end with the fenced container. Its messages
+     * are signed.
+     */
+    private static final int POWER_PORT = 7399;
 
     /** The last one of Belay's rules. */
     static final int BY_TABLE = 7354;
@@ -228,7 +234,9 @@ final class TunnelDevice {
                 "pref %d ipproto 6 sport %d lookup %d".formatted(TRIAL, port, TRIAL),
                 "pref %d ipproto 17 sport %d dport %d lookup main".formatted(BY_WIRE, port, port),
                 "pref %d ipproto 6 sport %d lookup main".formatted(BY_WIRE, joinPort),
-                "pref %d ipproto 6 dport %d lookup main".formatted(BY_WIRE, joinPort));
+                "pref %d ipproto 6 dport %d lookup main".formatted(BY_WIRE, joinPort),
+                "pref %d ipproto 6 sport %d lookup main".formatted(BY_WIRE, POWER_PORT),
+                "pref %d ipproto 6 dport %d lookup main".formatted(BY_WIRE, POWER_PORT));
         must(
                 peers.stream()
                         .filter(TunnelPeer::speaks)

@@ -89,7 +89,7 @@ record RemoteImages(
                                         e.getCause() instanceof EntityStreamException
                                                         || e.getCause()
                                                                 instanceof StreamTcpException
-                                                ? "the response is truncated or malformed. Try again, or upload the file"
+                                                ? "the response is truncated, malformed or has a chunk over 2 MiB. Try again, or upload the file"
                                                 : e.getMessage();
                                 throw new IOException(
                                         "Cannot %s: %s. Nothing was changed."
