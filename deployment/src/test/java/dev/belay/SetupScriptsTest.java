@@ -98,7 +98,9 @@ class SetupScriptsTest {
 
     @Test
     void aRefreshReplacesTheTestedQemuOnlyOnRequest() throws IOException {
-        assertThat(run("""
+        assertThat(
+                        run(
+                                """
                                 add_qemu trixie-backports "$(tested_series qemu).77"
                                 tested=$("$belay_setup/qemu.sh" --private)
                                 add_qemu trixie-backports 99.0.0

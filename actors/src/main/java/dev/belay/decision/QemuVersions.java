@@ -28,8 +28,7 @@ public final class QemuVersions {
     public static boolean canMigrate(String from, String to, String cpu) {
         return from.equals(to)
                 || (isNewer(to, from)
-                        && (isSameSeries(from, to)
-                                || !cpu.matches("(host|max)(,.*)?")));
+                        && (isSameSeries(from, to) || !cpu.matches("(host|max)(,.*)?")));
     }
 
     private static String series(String version) {

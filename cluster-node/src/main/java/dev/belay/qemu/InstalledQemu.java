@@ -1,7 +1,7 @@
 package dev.belay.qemu;
 
-import dev.belay.decision.QemuVersions;
 import dev.belay.decision.Qemu;
+import dev.belay.decision.QemuVersions;
 import dev.belay.model.Firmware;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;

@@ -96,7 +96,8 @@ final class QemuFolders implements QemuBuilds {
         int source = newestFirst.indexOf(from);
         int target = buildOf(to.settings().system()).map(newestFirst::indexOf).orElse(0);
         return (source < 0 || target < source)
-                && QemuVersions.canMigrate(version(from), to.version(), QemuCommand.cpu(to.settings(), spec));
+                && QemuVersions.canMigrate(
+                        version(from), to.version(), QemuCommand.cpu(to.settings(), spec));
     }
 
     private Optional<String> remoteMachineType(RunRight replica) {

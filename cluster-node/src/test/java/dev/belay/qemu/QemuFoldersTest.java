@@ -1,10 +1,10 @@
 package dev.belay.qemu;
 
-import dev.belay.decision.QemuVersions;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.cluster.OtherQemus;
+import dev.belay.decision.QemuVersions;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairPurpose;

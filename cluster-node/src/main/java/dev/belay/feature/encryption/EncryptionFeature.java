@@ -15,7 +15,11 @@ public final class EncryptionFeature {
 
     public static Feature of(NodeContext node, Tunnel tunnel) {
         // A node that is still reading the cluster log would raise a false alarm.
-        node.notices().add(() -> node.reader().isCurrent() ? EncryptionNotice.of(node.reader().state(Singletons.ENCRYPTION)) : List.of());
+        node.notices()
+                .add(() ->
+                        node.reader().isCurrent()
+                                ? EncryptionNotice.of(node.reader().state(Singletons.ENCRYPTION))
+                                : List.of());
         return new Feature(
                 EncryptionFeature::resources,
                 new PeriodicTask(

@@ -85,7 +85,8 @@ class PairFitTest {
     @Test
     void withTheHostsCpuAVmMigratesOnlyToAPatchRelease() {
         var spec = VmSpec.of(new VmName("web"), 64);
-        var source = view(ALPHA, I2, 8192, new Qemu("11.1.3", "pc", "kvm", "host", Optional.empty()));
+        var source =
+                view(ALPHA, I2, 8192, new Qemu("11.1.3", "pc", "kvm", "host", Optional.empty()));
         var patch = view(BETA, I1, 8192, new Qemu("11.1.4", "pc", "kvm", "host", Optional.empty()));
         var minor = view(BETA, I1, 8192, new Qemu("11.2.0", "pc", "kvm", "host", Optional.empty()));
 
