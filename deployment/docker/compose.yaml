@@ -93,6 +93,9 @@ services:
       args:
         BASE_IMAGE: ${BELAY_BASE_IMAGE:-debian:13-slim}
     cap_add: [NET_ADMIN, SYS_NICE]
+    depends_on:
+      # The nodes check their fence agents when they start.
+      power: {condition: service_started}
     container_name: belay-witness
     hostname: witness
     environment:
@@ -124,20 +127,19 @@ services:
     volumes:
       - ${BELAY_DOCKER_SOCKET:-/var/run/docker.sock}:/var/run/docker.sock
       - fencing:/etc/belay/fencing:ro
-    # Starts last, so that `docker compose up -d` returns when the cluster is ready.
-    depends_on:
-      alpha: {condition: service_healthy}
-      bravo: {condition: service_healthy}
-      witness: {condition: service_healthy}
 
-  # Reports startup progress, prints the next steps and exits.
+  # Prints the next steps and exits.
   guide:
     image: belay:${BELAY_VERSION:-latest}
     pull_policy: never
     container_name: belay-guide
     entrypoint: [/usr/lib/belay/docker/what-next, alpha=10.94.0.11, bravo=10.94.0.12, witness=10.94.0.13]
+    # Starts last, so that `docker compose up -d` returns when the cluster is ready.
+    depends_on:
+      alpha: {condition: service_healthy}
+      bravo: {condition: service_healthy}
+      witness: {condition: service_healthy}
     environment:
-      BELAY_POWER_ADDRESS: 10.94.0.14
       BELAY_CONSOLE: https://10.94.0.13:7350
     cap_drop: [ALL]
     healthcheck: {disable: true}

@@ -17,7 +17,9 @@ compose up --detach
 for node in 11 12 13; do refute connects "10.94.0.$node" 7356; done
 start_cluster_with_vm
 all_encrypted
+belay status
 refute prints ncrypt belay status
+refute prints ' ERROR ' compose logs
 
 token=$(docker exec belay-witness cat /etc/belay/shared/token)
 fence_secret=$(docker exec belay-power cat /etc/belay/fencing/secret)

@@ -9,7 +9,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -39,6 +38,9 @@ public final class Tunnel {
 
     /** When nobody has answered by then, a firewall may be in the way. */
     private static final int LOOKS_UNTIL_MET = 3 * LOOKS_BETWEEN;
+
+    /** The first probes may arrive while the peer is still setting up its tunnel. */
+    private static final int PROBES_BEFORE_ERROR = 5;
 
     private static final Duration OFTEN = Duration.ofMillis(900);
     private static final long SHORTLY_MILLIS = 30;
@@ -93,8 +95,8 @@ public final class Tunnel {
     private int looks;
     private final Map<String, Long> heard = new HashMap<>();
 
-    /** The names of nodes about which the log says already that they drop what they get. */
-    private final Set<String> refused = new HashSet<>();
+    /** Consecutive failed connections through the tunnel, by node name. */
+    private final Map<String, Integer> failedProbes = new HashMap<>();
 
     private String half = "";
 
@@ -409,7 +411,9 @@ public final class Tunnel {
 
     private boolean isLetThrough(TunnelPeer peer) {
         boolean isSo = device.isLetThroughTo(peer, site.lifeline());
-        if (!isSo && refused.add(peer.name())) {
+        if (isSo) {
+            failedProbes.remove(peer.name());
+        } else if (failedProbes.merge(peer.name(), 1, Integer::sum) == PROBES_BEFORE_ERROR) {
             LOG.error(
                     "{} drops packets that arrive through the tunnel, so traffic to it is not encrypted. Allow incoming traffic on belay0 on that node",
                     peer.name());
