@@ -9,9 +9,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 # shellcheck source-path=SCRIPTDIR source=../setup/lib.sh
 . "$here/../setup/lib.sh"
 
-# In the order in which they need each other. What the kernel has built in is skipped.
-modules="virtio virtio_ring virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci failover net_failover
-  virtio_net virtio_blk virtio_console pvpanic pvpanic-pci button evdev"
+modules="virtio_pci virtio_net virtio_blk virtio_console pvpanic-pci button evdev"
 
 # Debian 12's kernel: under TCG it is up two seconds sooner than Debian 13's.
 kernel_release=bookworm
@@ -34,20 +32,27 @@ resolve() {
   kernel_package
 }
 
+# Lists a module after its dependencies, which even a security update can change. Skips built-in modules.
+add_module() { # <directory> <module>
+  local file dependency dependencies copy=$1/$2.ko
+  [ ! -e "$copy" ] || return 0
+  file=$(find "$belay_staging/kernel" -name "$2.ko*" -print -quit)
+  case $file in
+    '') return ;;
+    *.xz) xz -dc "$file" >"$copy" ;;
+    *.zst) zstd -qdc "$file" >"$copy" ;;
+    *) cp "$file" "$copy" ;;
+  esac
+  dependencies=$(LC_ALL=C sed -zn 's/^depends=//p' "$copy" | tr ',\0' '  ')
+  for dependency in $dependencies; do add_module "$1" "$dependency"; done
+  echo "$2" >>"$1/order"
+}
+
 add_modules() { # <root of the initramfs>
-  local module file folder=$1/modules
-  mkdir "$folder"
-  : >"$folder/order"
-  for module in $modules; do
-    file=$(find "$belay_staging/kernel" -name "$module.ko*" | head -n 1)
-    case $file in
-      '') continue ;;
-      *.xz) xz -dc "$file" >"$folder/$module.ko" ;;
-      *.zst) zstd -qdc "$file" >"$folder/$module.ko" ;;
-      *) cp "$file" "$folder/$module.ko" ;;
-    esac
-    echo "$module" >>"$folder/order"
-  done
+  local module
+  mkdir "$1/modules"
+  : >"$1/modules/order"
+  for module in $modules; do add_module "$1/modules" "$module"; done
 }
 
 add_busybox() { # <root of the initramfs>
