@@ -43,14 +43,14 @@ enter='
 '
 
 namespaces=(--mount --pid)
-options=()
+options=(--exec-opt native.cgroupdriver=cgroupfs)
 if [ "$1" = --online ]; then
   shift
   # With --bridge=none, the engine would delete the bridge of this machine's own Docker.
   [ -e /sys/class/net/belay-build ] || ip link add belay-build type bridge
   trap 'ip link delete belay-build' EXIT
   ip address replace 10.95.1.1/30 dev belay-build
-  options=(--bridge=belay-build --iptables=false --ip6tables=false --ip-forward=false --ip-masq=false)
+  options+=(--bridge=belay-build --iptables=false --ip6tables=false --ip-forward=false --ip-masq=false)
   export BELAY_BUILD_NETWORK=host
 else
   namespaces+=(--net)

@@ -25,10 +25,11 @@ on_alpha sh -ec "
   ip link set lo up"
 echo "belay { node.data-dir = \"$IMAGES/alpha\", qemu.accel = tcg }" >"$IMAGES/alpha.conf"
 belay init --encrypted --name alpha --config "$IMAGES/alpha.conf"
-belay node --config "$IMAGES/alpha.conf" >"$IMAGES/alpha.log" 2>&1 &
+on_alpha setsid nice -n -15 /usr/lib/belay/belay node --config "$IMAGES/alpha.conf" >"$IMAGES/alpha.log" 2>&1 &
 eventually prints encrypted belay server list
 
-common=(--tmpfs /run --cap-drop ALL --cap-add SYS_NICE)
+# All three machines share this one's CPUs. Below Docker's own cgroup, alpha's priority would starve the containers.
+common=(--cgroup-parent / --cpu-shares 26200 --tmpfs /run --cap-drop ALL --cap-add SYS_NICE)
 encryption=(--cap-add NET_ADMIN --device /dev/net/tun)
 bravo=("${common[@]}" "${encryption[@]}" --network host -v bravo:/var/lib/belay -v bravo-etc:/etc/belay)
 for capability in NET_RAW SYS_PTRACE DAC_OVERRIDE KILL SETGID SETPCAP SETUID; do bravo+=(--cap-add "$capability"); done

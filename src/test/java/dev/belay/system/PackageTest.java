@@ -2,6 +2,7 @@ package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -168,6 +169,23 @@ class PackageTest {
                 .contains("0.3.0", "all VMs are still running")
                 .containsPattern("alpha .* 0.4.0; its VM kept running")
                 .containsPattern("alpha .* 0.3.0; its VM kept running");
+    }
+
+    @Test
+    void thePackageListsWhatItBundles() throws IOException {
+        inside("test -r /usr/lib/belay/sbom.cdx.json");
+
+        var sbom =
+                new ObjectMapper().readTree(ROOT.resolve("usr/lib/belay/sbom.cdx.json").toFile());
+        assertThat(sbom.findValuesAsText("name"))
+                .contains(
+                        "qemu-system-x86",
+                        "ovmf",
+                        "swtpm",
+                        "libc6",
+                        "openjdk",
+                        "logback-classic",
+                        "@novnc/novnc");
     }
 
     /** Hints name pages of the manual, and these name the reference of all settings. */
