@@ -32,6 +32,9 @@ class ReleasedAccountsTest {
             ReleasedCluster.awaitThat(() ->
                     assertThat(machines.run("alpha", "belay server list"))
                             .containsPattern("(?s)alpha .* up .*bravo .* up .*witness .* up "));
+            // A periodic task opens the remote API, up to a second after the local one.
+            ReleasedCluster.awaitThat(
+                    () -> machines.run("bravo", "bash -c '</dev/tcp/10.98.0.11/7350'"));
 
             assertThat(logIn(machines, "ada", "correct horse")).contains("ada, admin");
             assertThat(logIn(machines, "bob", "battery staple")).contains("bob, operator of web*");
