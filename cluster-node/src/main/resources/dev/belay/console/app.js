@@ -56,7 +56,7 @@ function draw() {
           ${[['storage', 'Storage'], ['activity', 'Activity'], ['admin', 'Administration']].map(([to, label]) => html`<a href="#/${to}" aria-current=${page === to ? 'page' : nothing}>${label}</a>`)}
           ${mayOrder(answers?.me) ? html`<a href="#/new" aria-current=${page === 'new' ? 'page' : nothing}>Create VM</a>` : nothing}
         </nav>
-        ${answers?.me?.end ? html`<button @click=${logout}>Log out ${answers.me.name}</button>` : nothing}
+        ${answers?.me?.end ? html`<button @click=${logout}>Log out ${answers.me.name === 'token-file' ? nothing : answers.me.name}</button>` : nothing}
         <span class="live" role="status">${!isStale ? html`<i></i> ${answers?.overview.node ?? ''}` : html`<b>✕ ${cluster.isHeard ? 'no quorum' : 'disconnected'}</b>`}</span>
       </header>
       <main class=${isStale && !cluster.problem ? 'stale' : ''}>
@@ -101,13 +101,13 @@ function refused({ status, detail, hint, accounts, refusal }) {
       <p><label><input type="checkbox" @change=${reveal}> Show password</label></p>
       ${wrong}
       <p><button @click=${otherForm}>${isFirstTime ? 'Back to login' : 'Use an invitation code'}</button></p>`
-    : html`${overview.headline('quiet', '?', 'API token required', detail)}
+    : html`${overview.headline('quiet', '?', 'Log in', 'Enter the shared token of this cluster.')}
       <form class="token" @submit=${login}>
         <label>Token <input name="token" type="password" autocomplete="current-password" required></label>
         <button>Log in</button>
       </form>
       ${wrong}
-      <p class="soft">${hint}</p>`;
+      <p class="soft">The token is in the file that belay.http.token-file or BELAY_TOKEN_FILE names on this node.</p>`;
 }
 
 /** Whether the form is for somebody who has no password yet. */
