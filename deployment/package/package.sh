@@ -118,7 +118,7 @@ copy_parts() {
 # Tells one build from another, also of the same version: each has a folder of its own where it is installed.
 name_qemu() {
   cd "$home/qemu"
-  bin/qemu-img --version | sed -n '1s/.*version \([0-9.]*\).*/\1/p' | tr '\n' -
+  qemu_version bin/qemu-img | tr '\n' -
   find . -type f ! -name build -print0 | LC_ALL=C sort -z | xargs -0 sha256sum | sha256sum | cut -c 1-12
 }
 

@@ -154,7 +154,7 @@ public final class NodeSettings {
 
     /** Whether this node's lease terms shall be the cluster's from now on. */
     public boolean changesTerms() {
-        return config.getBoolean("belay.lease.change-terms");
+        return isOn("lease.change-terms");
     }
 
     public Lifeline.Ports lifelines() {
@@ -225,7 +225,7 @@ public final class NodeSettings {
                         duration("lockstep.latency-budget"),
                         mirrorSilence(),
                         proofs()),
-                new ConfinementSettings(config.getBoolean("belay.qemu.confine"), privatePaths()));
+                new ConfinementSettings(isOn("qemu.confine"), privatePaths()));
     }
 
     private List<Path> privatePaths() {

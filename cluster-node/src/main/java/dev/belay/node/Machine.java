@@ -38,7 +38,7 @@ public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks) {
                                         settings.gateways(),
                                         name -> address(settings, name),
                                         settings.number("detour.port"),
-                                        settings.config().getBoolean("belay.detour.allowed")),
+                                        settings.isOn("detour.allowed")),
                                 qemu::announce,
                                 Thread.ofPlatform().daemon().name("uplinks").factory()));
     }
