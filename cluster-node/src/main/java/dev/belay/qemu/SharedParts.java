@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.cluster.OtherQemus;
 import dev.belay.model.VmName;
 import dev.belay.qemu.disk.LegFiles;
@@ -26,6 +27,7 @@ record SharedParts(
         Remains remains,
         GrantedLeases leases,
         VmWork work,
+        BulkQueue bulk,
         KnownReplicas replicas,
         QemuFolders qemus,
         Set<VmName> saved,
@@ -48,6 +50,7 @@ record SharedParts(
                 new Remains(gate, legs, settings.runDir()),
                 new GrantedLeases(settings.killBudget()),
                 new VmWork(),
+                new BulkQueue(),
                 replicas,
                 new QemuFolders(installation, others, replicas, clusterVersion),
                 ConcurrentHashMap.newKeySet(),

@@ -1,0 +1,125 @@
+package dev.belay.qemu.disk;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.CancellationException;
+import java.util.function.Consumer;
+
+/**
+ * Limits how many jobs read or write whole disks on one server at a time.
+ *
+ * <p>Jobs start by urgency, then by their VM's priority, then in order of arrival. A job may take
+ * hours and is never interrupted, so it does not hold up work that outranks it.
+ */
+public final class BulkQueue {
+    /** A job waits while this many of the same or a higher rank are running. */
+    private static final int MAX_PER_RANK = 2;
+
+    /** Bounds the memory that is used when jobs arrive in order of rising priority. */
+    private static final int MAX_PER_URGENCY = 3;
+
+    private static final long CHECK_MILLIS = 100;
+
+    private static final Comparator<Slot> HIGHEST_RANK_FIRST =
+            Comparator.<Slot, Urgency>comparing(slot -> slot.urgency)
+                    .thenComparingInt(slot -> -slot.priority);
+
+    /** What depends on a job, the most urgent first. */
+    public enum Urgency {
+        /** A VM cannot start until the job is done. */
+        START,
+        /** A VM has only one disk copy until the job is done. */
+        RESYNC,
+        /** Backups, imports and verifications. */
+        BACKGROUND
+    }
+
+    private final List<Slot> waiting = new ArrayList<>();
+    private final List<Slot> running = new ArrayList<>();
+
+    /**
+     * Blocks until the job may run. The caller closes the slot when the job ends.
+     *
+     * @param name names the job to those that wait for it, such as "the backup of 'web'"
+     * @param whileWaiting gets the names of the running jobs several times a second, and throws to
+     *     leave the queue
+     * @throws CancellationException if the thread is interrupted
+     */
+    public Slot enter(Urgency urgency, int priority, String name, Consumer<String> whileWaiting) {
+        var slot = new Slot(urgency, priority, name);
+        add(slot);
+        try {
+            while (!awaitStart(slot)) {
+                whileWaiting.accept(runningNames());
+            }
+            return slot;
+        } catch (RuntimeException e) {
+            slot.close();
+            throw e;
+        }
+    }
+
+    private synchronized void add(Slot slot) {
+        waiting.add(slot);
+        waiting.sort(HIGHEST_RANK_FIRST);
+        startNext();
+    }
+
+    private synchronized void remove(Slot slot) {
+        waiting.remove(slot);
+        running.remove(slot);
+        startNext();
+    }
+
+    private synchronized void startNext() {
+        while (!waiting.isEmpty() && mayStart(waiting.getFirst())) {
+            running.add(waiting.removeFirst());
+            notifyAll();
+        }
+    }
+
+    private boolean mayStart(Slot slot) {
+        long ahead =
+                running.stream()
+                        .filter(other -> HIGHEST_RANK_FIRST.compare(other, slot) <= 0)
+                        .count();
+        long alike = running.stream().filter(other -> other.urgency == slot.urgency).count();
+        return ahead < MAX_PER_RANK && alike < MAX_PER_URGENCY;
+    }
+
+    @SuppressWarnings("WaitNotInLoop") // The caller loops, and runs its callback without the lock.
+    private synchronized boolean awaitStart(Slot slot) {
+        try {
+            if (!running.contains(slot)) {
+                wait(CHECK_MILLIS);
+            }
+            return running.contains(slot);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new CancellationException(slot.name + " was canceled while it was queued");
+        }
+    }
+
+    private synchronized String runningNames() {
+        return String.join(" and ", running.stream().map(slot -> slot.name).toList());
+    }
+
+    /** One job's permission to run. Closing it twice is harmless. */
+    public final class Slot implements AutoCloseable {
+        private final Urgency urgency;
+        private final int priority;
+        private final String name;
+
+        private Slot(Urgency urgency, int priority, String name) {
+            this.urgency = urgency;
+            this.priority = priority;
+            this.name = name;
+        }
+
+        @Override
+        public void close() {
+            remove(this);
+        }
+    }
+}
