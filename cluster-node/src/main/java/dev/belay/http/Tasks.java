@@ -3,6 +3,7 @@ package dev.belay.http;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import dev.belay.input.Progress;
 import dev.belay.input.StepNews;
+import dev.belay.model.ByteCount;
 import dev.belay.model.VmName;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -52,8 +53,12 @@ public final class Tasks {
             Instant startedAt,
             State state,
             int percent,
-            String message) {
-        private Task with(State next, int done, Optional<String> more) {
+            String message,
+            Optional<Long> bytes,
+            Optional<Long> totalBytes,
+            Optional<String> waitingFor) {
+        private Task with(State next, int done, Optional<String> more, Optional<Progress> step) {
+            var count = step.flatMap(Progress::bytes);
             var text =
                     more.map(one -> message.isEmpty() ? one : message + " " + one).orElse(message);
             return new Task(
@@ -64,7 +69,10 @@ public final class Tasks {
                     startedAt,
                     next,
                     done,
-                    text.substring(0, Math.min(text.length(), LONGEST_MESSAGE)));
+                    text.substring(0, Math.min(text.length(), LONGEST_MESSAGE)),
+                    count.map(ByteCount::done),
+                    count.map(ByteCount::total),
+                    step.flatMap(Progress::waitingFor));
         }
     }
 
@@ -113,8 +121,7 @@ public final class Tasks {
                                         vm,
                                         Instant.now().truncatedTo(ChronoUnit.SECONDS),
                                         State.RUNNING,
-                                        0,
-                                        ""),
+                                        0, "", Optional.empty(), Optional.empty(), Optional.empty()),
                                 end))
                 .map(line -> {
                     hear(id, line);
@@ -150,7 +157,7 @@ public final class Tasks {
                                 task.with(
                                         state,
                                         step.done() ? 100 : step.percent(),
-                                        step.error().or(step::warning)));
+                                        step.error().or(step::warning), Optional.of(step)));
             } catch (JsonProcessingException _) {
                 // The client gets the line as it is.
             }
@@ -168,7 +175,7 @@ public final class Tasks {
                                         isBroken ? State.FAILED : State.CANCELED,
                                         task.percent(),
                                         Optional.of("Lost the connection to the server.")
-                                                .filter(_ -> isBroken)));
+                                                .filter(_ -> isBroken), Optional.empty()));
         var finished = all.keySet().stream().filter(one -> !running.containsKey(one)).toList();
         finished.stream().limit(Math.max(0, finished.size() - FINISHED_KEPT)).forEach(all::remove);
     }

@@ -44,17 +44,31 @@ public final class ProgressJob implements GuestLine {
 
     /** Reports progress, and ends the work if it was canceled. */
     public void percent(int percent) {
+        requireWanted();
+        news.percent(percent);
+    }
+
+    /** Like {@link #percent}, in bytes. May be called for every block. */
+    public void bytes(long done, long total) {
+        requireWanted();
+        news.bytes(done, total);
+    }
+
+    /** Reports what the work waits for, and ends it if it was canceled. */
+    public void waitingFor(String what) {
+        requireWanted();
+        news.waitingFor(what);
+    }
+
+    private void requireWanted() {
         if (isCanceled) {
             throw new CancellationException("Canceled.");
         }
-        news.percent(percent);
     }
 
     /** Ends the work if it was canceled. Otherwise it runs to its end from here on. */
     public synchronized void ignoreCancel() {
-        if (isCanceled) {
-            throw new CancellationException("Canceled.");
-        }
+        requireWanted();
         isCommitted = true;
     }
 

@@ -3,7 +3,7 @@ import { refresh } from './background.js';
 import { html, nothing } from './lit-html.js';
 import { button } from './orders.js';
 import { item, mayOrder } from './ui.js';
-import { time } from './words.js';
+import { bytes, time } from './words.js';
 /** @import { Session, Task } from './types.js' */
 
 /** @type {Record<string, string>} */
@@ -15,9 +15,14 @@ export const isRunning = (/** @type {Task} */ task) => task.state === 'RUNNING';
 
 export const progress = (/** @type {number} */ percent) => html`<progress max="100" .value=${percent} aria-label="Progress"></progress> ${percent}%`;
 
+/** @type {(task: Task) => unknown} */
+const taskProgress = (task) => (task.waitingFor
+  ? html`<span class="soft">Waiting for ${task.waitingFor}</span>`
+  : html`${progress(task.percent)}${task.totalBytes ? ` (${bytes(task.bytes ?? 0)} of ${bytes(task.totalBytes)})` : ''}`);
+
 /** @type {(task: Task, me: Session) => unknown} */
 export const taskItem = (task, me) => item(task.title, `${time(task.startedAt)}${task.message ? `: ${task.message}` : ''}`, isRunning(task)
-  ? html`${progress(task.percent)} ${mayOrder(me) ? button('Stop task', {
+  ? html`${taskProgress(task)} ${mayOrder(me) ? button('Stop task', {
     title: 'Stop this task?', text: task.title, method: 'DELETE', path: `tasks/${task.id}`,
   }) : nothing}`
   : html`<span class=${task.state === 'FAILED' ? 'refusal' : 'soft'}>${OUTCOMES[task.state]}</span>`);

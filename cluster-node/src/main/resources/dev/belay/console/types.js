@@ -11,6 +11,6 @@
  * @typedef {{name: string, image: ?string}} Cdrom
  * @typedef {{name: string, state: string, desired: string, system: string, disks: Disk[], nics: Nic[], cdroms: Cdrom[], adopted?: {domain: string}}} Vm
  * @typedef {{name: string, medium: boolean, bytes: number, lacking: {server: string, why: string}[], vms: string[]}} Image
- * @typedef {{id: number, operation: string, title: string, vm: ?string, startedAt: string, state: string, percent: number, message: string}} Task
+ * @typedef {{id: number, operation: string, title: string, vm: ?string, startedAt: string, state: string, percent: number, message: string, bytes: ?number, totalBytes: ?number, waitingFor: ?string}} Task
  */
 export {};

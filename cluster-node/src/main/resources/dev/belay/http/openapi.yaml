@@ -1650,6 +1650,9 @@ components:
       properties:
         done: {type: boolean}
         percent: {type: integer, format: int32}
+        bytes: {type: integer, format: int64, description: Completed in the current phase}
+        totalBytes: {type: integer, format: int64, description: The size of the current phase}
+        waitingFor: {type: string, description: The work that must finish first}
         warning: {type: string, description: Settings that a VM needs to boot from this image}
         error: {type: string, description: Why the import failed. Partial files are removed}
         server: {type: string, description: The server that stores the image}
@@ -1676,6 +1679,9 @@ components:
       properties:
         done: {type: boolean}
         percent: {type: integer, format: int32}
+        bytes: {type: integer, format: int64, description: Completed in the current phase}
+        totalBytes: {type: integer, format: int64, description: The size of the current phase}
+        waitingFor: {type: string, description: The work that must finish first}
         warning: {type: string}
         error: {type: string, description: 'Why it failed, and what to do'}
         server: {type: string}
@@ -1686,6 +1692,9 @@ components:
       properties:
         done: {type: boolean}
         percent: {type: integer, format: int32}
+        bytes: {type: integer, format: int64, description: Completed in the current phase}
+        totalBytes: {type: integer, format: int64, description: The size of the current phase}
+        waitingFor: {type: string, description: The work that must finish first}
         error: {type: string, description: 'Why the import failed, and what to do'}
         server: {type: string, description: The server that stores the disks}
         vms:
@@ -1769,7 +1778,7 @@ components:
         why: {type: string}
     Task:
       type: object
-      required: [id, operation, title, vm, startedAt, state, percent, message]
+      required: [id, operation, title, vm, startedAt, state, percent, message, bytes, totalBytes, waitingFor]
       properties:
         id: {type: integer, format: int64}
         operation: {type: string, description: The operationId of the request that starts such a task}
@@ -1779,12 +1788,18 @@ components:
         state: {type: string, enum: [RUNNING, DONE, FAILED, CANCELED]}
         percent: {type: integer, format: int32}
         message: {type: string, description: 'Its warnings, or why it failed'}
+        bytes: {type: integer, format: int64, nullable: true, description: Completed in the current phase}
+        totalBytes: {type: integer, format: int64, nullable: true, description: The size of the current phase}
+        waitingFor: {type: string, nullable: true, description: The work that must finish first}
     TaskStep:
       type: object
       required: [done]
       properties:
         done: {type: boolean}
         percent: {type: integer, format: int32}
+        bytes: {type: integer, format: int64, description: Completed in the current phase}
+        totalBytes: {type: integer, format: int64, description: The size of the current phase}
+        waitingFor: {type: string, description: The work that must finish first}
         warning: {type: string}
         error: {type: string}
         name: {type: string, description: The VM}
@@ -1794,6 +1809,9 @@ components:
       properties:
         done: {type: boolean}
         percent: {type: integer, format: int32, description: Progress}
+        bytes: {type: integer, format: int64, description: Completed in the current phase}
+        totalBytes: {type: integer, format: int64, description: The size of the current phase}
+        waitingFor: {type: string, description: The work that must finish first}
         warning: {type: string, description: A caveat about an otherwise complete backup}
         error: {type: string, description: Why the backup failed. Partial files are removed}
         server: {type: string, description: The server that wrote the backup}
@@ -1807,6 +1825,9 @@ components:
       properties:
         done: {type: boolean}
         percent: {type: integer, format: int32, description: Progress}
+        bytes: {type: integer, format: int64, description: Completed in the current phase}
+        totalBytes: {type: integer, format: int64, description: The size of the current phase}
+        waitingFor: {type: string, description: The work that must finish first}
         warning: {type: string, description: Sent when a repair begins}
         error: {type: string, description: Why the verification failed}
         server: {type: string, description: The server that runs the VM}

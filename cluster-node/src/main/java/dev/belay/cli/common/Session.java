@@ -54,7 +54,7 @@ public record Session(ApiClient client, boolean json, PrintWriter out, PrintWrit
     }
 
     /**
-     * Starts a long operation, and reports its percentage and warnings on stderr.
+     * Starts a long operation, and reports its progress and warnings on stderr.
      *
      * @param warning the prefix of a warning
      * @param failure the prefix of the error, if the operation fails
@@ -70,7 +70,7 @@ public record Session(ApiClient client, boolean json, PrintWriter out, PrintWrit
 
     public Optional<Progress> follow(
             BufferedReader lines, String name, String warning, String failure) throws IOException {
-        int reported = -1;
+        var printer = new ProgressPrinter(text -> report(name + ": " + text));
         for (var line = lines.readLine(); line != null; line = lines.readLine()) {
             var step = Progress.parse(line);
             if (step.error().isPresent()) {
@@ -80,10 +80,8 @@ public record Session(ApiClient client, boolean json, PrintWriter out, PrintWrit
             if (step.done()) {
                 return Optional.of(step);
             }
-            // A node repeats itself when there is nothing new.
-            if (step.percent() > reported) {
-                reported = step.percent();
-                report("%s: %d%%".formatted(name, reported));
+            if (step.warning().isEmpty()) {
+                printer.print(step);
             }
         }
         return Optional.empty();

@@ -1,7 +1,11 @@
 package dev.belay.cli.status;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
+import dev.belay.cli.common.Table;
+import dev.belay.model.ByteCount;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -34,9 +38,19 @@ public final class TasksCommand extends ApiCommand implements Callable<Integer> 
             if (answer.body().isEmpty()) {
                 session.printLine(answer, () -> "This node has no tasks.");
             } else {
-                session.printTable(
-                        answer, "id", "title", "startedAt", "state", "percent", "message");
+                var rows = answer.body().<JsonNode>deepCopy();
+                rows.forEach(task -> ((ObjectNode) task).put("progress", progress(task)));
+                session.print(answer, () -> Table.print(session.out(), rows, "id", "title", "startedAt", "state", "percent", "progress", "message"));
             }
         });
+    }
+
+    private static String progress(JsonNode task) {
+        if (task.hasNonNull("waitingFor")) {
+            return "waiting for " + task.path("waitingFor").asText();
+        }
+        return task.hasNonNull("bytes")
+                ? new ByteCount(task.path("bytes").asLong(), task.path("totalBytes").asLong()).text()
+                : "-";
     }
 }

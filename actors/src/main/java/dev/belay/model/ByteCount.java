@@ -1,0 +1,28 @@
+package dev.belay.model;
+
+import java.util.List;
+import java.util.Locale;
+
+/** How many bytes of a job are done. */
+public record ByteCount(long done, long total) {
+    private static final List<String> UNITS = List.of("KiB", "MiB", "GiB", "TiB");
+
+    public int percent() {
+        return total <= 0 ? 0 : Math.clamp(100 * done / total, 0, 100);
+    }
+
+    /** Returns a text such as "512.0 MiB of 20.0 GiB". */
+    public String text() {
+        return text(done) + " of " + text(total);
+    }
+
+    private static String text(long bytes) {
+        double amount = bytes / 1024.0;
+        int unit = 0;
+        // Four digits keep the progress of a large disk visible.
+        for (; amount >= 10_000 && unit < UNITS.size() - 1; unit++) {
+            amount /= 1024;
+        }
+        return String.format(Locale.ROOT, "%.1f %s", amount, UNITS.get(unit));
+    }
+}

@@ -1,0 +1,118 @@
+package dev.belay.os;
+
+import static java.lang.foreign.ValueLayout.ADDRESS;
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+
+import java.lang.foreign.Arena;
+import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.Linker;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.SymbolLookup;
+import java.lang.foreign.ValueLayout;
+import java.lang.invoke.MethodHandle;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.NoSuchElementException;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.BiFunction;
+
+/**
+ * Hashes large files with the system's OpenSSL. The JDK uses the CPU's SHA instructions only with
+ * the optimizing compiler, which Belay turns off to save memory.
+ */
+public final class NativeDigest extends MessageDigest {
+    private static final int MAX_DIGEST_BYTES = 64;
+    private static final int BUFFER_BYTES = 64 * 1024;
+    private static final Optional<Library> OPENSSL = load("libcrypto.so.3").or(() -> load("libcrypto.so.1.1"));
+
+    private record Library(MethodHandle byName, MethodHandle create, MethodHandle free, MethodHandle init, MethodHandle update, MethodHandle finish) {}
+
+    private final Library library;
+    private final MemorySegment type;
+    private final MemorySegment context;
+    private final MemorySegment buffer;
+
+    /** Returns a digest such as "SHA-256". Without OpenSSL, it is the JDK's. */
+    public static MessageDigest of(String algorithm) {
+        try {
+            return new NativeDigest(OPENSSL.orElseThrow(IllegalStateException::new), algorithm);
+        } catch (IllegalStateException _) {
+            try {
+                return MessageDigest.getInstance(algorithm);
+            } catch (NoSuchAlgorithmException e) {
+                throw new IllegalArgumentException("Unknown hash algorithm " + algorithm, e);
+            }
+        }
+    }
+
+    private NativeDigest(Library library, String algorithm) {
+        super(algorithm);
+        this.library = library;
+        var arena = Arena.ofAuto();
+        type = (MemorySegment) call(library.byName(), arena.allocateFrom(algorithm.replace("-", "")));
+        context = ((MemorySegment) call(library.create())).reinterpret(arena, unused -> call(library.free(), unused));
+        buffer = arena.allocate(BUFFER_BYTES);
+        engineReset();
+    }
+
+    private static Optional<Library> load(String name) {
+        try {
+            var symbols = SymbolLookup.libraryLookup(name, Arena.global());
+            BiFunction<String, FunctionDescriptor, MethodHandle> find =
+                    (symbol, shape) -> Linker.nativeLinker().downcallHandle(symbols.findOrThrow(symbol), shape);
+            var threePointers = FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS, ADDRESS);
+            return Optional.of(new Library(
+                    find.apply("EVP_get_digestbyname", FunctionDescriptor.of(ADDRESS, ADDRESS)),
+                    find.apply("EVP_MD_CTX_new", FunctionDescriptor.of(ADDRESS)),
+                    find.apply("EVP_MD_CTX_free", FunctionDescriptor.ofVoid(ADDRESS)),
+                    find.apply("EVP_DigestInit_ex", threePointers),
+                    find.apply("EVP_DigestUpdate", FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS, JAVA_LONG)),
+                    find.apply("EVP_DigestFinal_ex", threePointers)));
+        } catch (IllegalArgumentException | IllegalCallerException | NoSuchElementException _) {
+            return Optional.empty();
+        }
+    }
+
+    /** Each of these functions reports a failure by returning zero or a null pointer. */
+    private static Object call(MethodHandle function, Object... arguments) {
+        Object result;
+        try {
+            result = function.invokeWithArguments(arguments);
+        } catch (Throwable e) {
+            throw new IllegalStateException("Cannot call OpenSSL", e);
+        }
+        if (Objects.equals(result, 0) || MemorySegment.NULL.equals(result)) {
+            throw new IllegalStateException("OpenSSL could not compute a hash");
+        }
+        return result;
+    }
+
+    @Override
+    protected void engineUpdate(byte input) {
+        engineUpdate(new byte[] {input}, 0, 1);
+    }
+
+    @Override
+    protected void engineUpdate(byte[] input, int offset, int length) {
+        for (int done = 0; done < length; done += BUFFER_BYTES) {
+            int part = Math.min(BUFFER_BYTES, length - done);
+            MemorySegment.copy(input, offset + done, buffer, ValueLayout.JAVA_BYTE, 0, part);
+            call(library.update(), context, buffer, (long) part);
+        }
+    }
+
+    @Override
+    protected byte[] engineDigest() {
+        var length = buffer.asSlice(MAX_DIGEST_BYTES);
+        call(library.finish(), context, buffer, length);
+        engineReset();
+        return buffer.asSlice(0, length.get(JAVA_INT, 0)).toArray(ValueLayout.JAVA_BYTE);
+    }
+
+    @Override
+    protected void engineReset() {
+        call(library.init(), context, type, MemorySegment.NULL);
+    }
+}

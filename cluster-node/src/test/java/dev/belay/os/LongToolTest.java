@@ -1,0 +1,72 @@
+package dev.belay.os;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("backup")
+@Timeout(60)
+class LongToolTest {
+    private static LongTool shell(String script) {
+        return LongTool.of(List.of("bash", "-c", script));
+    }
+
+    @Test
+    void aSilentProgramRunsBeyondTheStallLimitWhileItWorks() {
+        var tool = shell("while ((SECONDS < 2)); do echo >/dev/null; done");
+        assertThat(tool.withStallLimit(Duration.ofMillis(700)).run().ok()).isTrue();
+    }
+
+    @Test
+    void aStalledProgramFails() {
+        var result = shell("exec sleep 1000").withStallLimit(Duration.ofMillis(1)).run();
+        assertThat(result.complaint()).contains("no progress");
+    }
+
+    @Test
+    void theListenerGetsProgressAndCanKillTheProgram(@TempDir Path directory) throws IOException {
+        var pid = directory.resolve("pid");
+        var tool = shell("echo -n $$ >" + pid + "; printf '    (25.00/100%%)\\r'; exec sleep 1000");
+        assertThatThrownBy(() -> tool.run(status -> {
+            if (status.fraction() > 0) {
+                throw new IOException("at " + status.bytesOf(400));
+            }
+        })).hasMessage("at 100");
+        assertThat(ProcessHandle.of(Long.parseLong(Files.readString(pid)))).isEmpty();
+    }
+
+    @Test
+    void errorsAreKeptWithoutTheProgress() {
+        var result = shell("echo broken >&2; printf '    (1.00/100%%)\\r'; exit 3").run();
+        assertThat(result).isEqualTo(new Tool.Result(3, "broken\n"));
+    }
+
+    @Test
+    void longOutputIsStreamed() {
+        var length = new AtomicLong();
+        var result = shell("echo note >&2; exec head -c 5000000 /dev/zero")
+                .withOutput(in -> length.set(in.transferTo(OutputStream.nullOutputStream()))).run();
+        assertThat(length).hasValue(5_000_000);
+        assertThat(result).isEqualTo(new Tool.Result(0, "note\n"));
+    }
+
+    @Test
+    void aReaderThatFailsEndsTheProgram() {
+        var tool = shell("exec yes").withOutput(in -> {
+            in.close();
+            throw new IOException("invalid");
+        });
+        assertThatThrownBy(() -> tool.run(_ -> {})).hasMessage("invalid");
+    }
+}
