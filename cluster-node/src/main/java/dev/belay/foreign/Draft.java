@@ -7,12 +7,14 @@ import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
 import dev.belay.model.NicSpec;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 
 /** Collects what a reader finds, and applies the limits that all formats share. */
 final class Draft {
@@ -77,6 +79,16 @@ final class Draft {
                 "Create a VM with belay vm create, and copy the container's data to it.");
     }
 
+    /** Refuses a logical sector size that is given and is not 512. */
+    static void checkSectorSize(String subject, String bytes) {
+        if (!bytes.isEmpty() && !bytes.equals("512")) {
+            throw new ImportException(
+                    "%s has logical sectors of %s bytes, but Belay's disks have 512."
+                            .formatted(subject, Values.shown(bytes, 20)),
+                    "In the guest, copy the data to a new disk with 512-byte sectors.");
+        }
+    }
+
     void name(String text) {
         name = Values.cut(text, MAX_TEXT);
     }
@@ -101,6 +113,29 @@ final class Draft {
         firmware = uefi ? ifUefi : Firmware.BIOS;
     }
 
+    /** Reads XenServer's settings, which appear in XVAs and in its OVFs. */
+    void xenFirmware(String type, String secureBoot) {
+        boolean uefi = Values.oneOf(Values.keyword(type), "firmware", "bios", "uefi").equals("uefi");
+        boolean auto = secureBoot.equals("auto");
+        firmware(uefi, uefi && !auto && Values.flag(secureBoot, "secureboot"));
+        warnIf(
+                uefi && auto,
+                "Secure Boot depends on the source's pool, and is turned off. To turn it on, set firmware: uefi-secure.");
+    }
+
+    void checkBootOrder(Collection<String> devices, Predicate<String> exists) {
+        for (var device : devices) {
+            warnIf(
+                    !device.isEmpty() && !exists.test(device),
+                    "The boot order names the unknown device %s. Check that disk1 is the boot disk."
+                            .formatted(Values.quoted(device)));
+        }
+    }
+
+    int diskCount() {
+        return disks.size();
+    }
+
     void startOrder(long order) {
         startOrder = order;
     }
@@ -111,6 +146,15 @@ final class Draft {
 
     void uuid(String text) {
         uuid = Values.uuid(text);
+        warnIfReplaced("UUID", text, uuid);
+    }
+
+    /** Zeros mean that the source has not assigned a value. */
+    private void warnIfReplaced(String what, String text, Optional<String> parsed) {
+        warnIf(
+                parsed.isEmpty() && !Values.keyword(text).matches("[-0:{} ]*"),
+                "The %s %s is invalid, so the VM gets a new one."
+                        .formatted(what, Values.quoted(text)));
     }
 
     void guestAgent(boolean present) {
@@ -173,6 +217,7 @@ final class Draft {
                         model(sourceModel),
                         Values.shown(sourceModel, 30),
                         id.filter(number -> number > 0).map(Long::intValue)));
+        warnIfReplaced("MAC address", mac, nics.getLast().mac());
         return "nic" + nics.size();
     }
 

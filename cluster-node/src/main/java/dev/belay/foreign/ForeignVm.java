@@ -54,8 +54,20 @@ public record ForeignVm(
      * A file, named exactly as in the description, so it may be an absolute or Windows path.
      *
      * @param format a qemu-img format name, if the description gives one
+     * @param length of the file in bytes, if the description gives it
+     * @param parents how many parent disks the description says it has at least
      */
-    public record File(String reference, Optional<String> format, boolean gzip) implements Origin {}
+    public record File(
+            String reference,
+            Optional<String> format,
+            boolean gzip,
+            Optional<Long> length,
+            int parents)
+            implements Origin {
+        public File(String reference, Optional<String> format, boolean gzip) {
+            this(reference, format, gzip, Optional.empty(), 0);
+        }
+    }
 
     /** A Proxmox volume. Its file may have been copied next to the description. */
     public record Volume(String reference) implements Origin {}

@@ -41,12 +41,11 @@ final class HyperV {
         vm.warnIf(
                 isTrue(memory.text("dynamic_memory_enabled")),
                 "Dynamic memory is not supported, so the VM gets its startup memory. Increase memoryMiB if it needs more.");
-        vm.firmware(
-                root.text("properties", "subtype").equals("1"),
-                isTrue(root.text(BIOS, "secure_boot_enabled")));
+        boolean uefi = Values.oneOf(root.text("properties", "subtype"), "subtype", "0", "1").equals("1");
+        vm.firmware(uefi, Values.flag(root.text(BIOS, "secure_boot_enabled"), "secure_boot_enabled"));
         vm.uuid(root.text(BIOS, "bios_guid"));
         var security = root.at("security", "settings");
-        vm.tpm(isTrue(security.text("tpm_enabled")));
+        vm.tpm(Values.flag(security.text("tpm_enabled"), "tpm_enabled"));
         vm.warnIf(
                 isTrue(security.text("shielding_requested")),
                 "The VM is shielded. Turn off BitLocker in the guest before you export it.");
@@ -66,6 +65,9 @@ final class HyperV {
                     .filter(child -> child.has("MacAddress"))
                     .forEach(child -> nic(child, "legacy"));
         }
+        vm.warnIf(
+                uefi && vm.diskCount() > 1,
+                "The boot order of a generation 2 VM cannot be read. Check that disk1 is the boot disk.");
         warnings(root);
         return vm.finish();
     }
@@ -119,7 +121,7 @@ final class HyperV {
             }
             case "iso" -> vm.warnIf(!path.isEmpty(), LeftBehind.iso(path));
             case "", "none", "vfd" -> {}
-            default -> vm.warn(LeftBehind.passthrough("storage", slot));
+            default -> vm.warn(LeftBehind.passthrough("storage", slot + ", type " + drive.text("type")));
         }
     }
 

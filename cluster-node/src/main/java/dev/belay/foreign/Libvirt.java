@@ -110,20 +110,20 @@ final class Libvirt {
     }
 
     private static boolean isUefi(Node os) {
-        return os.attribute("firmware").equals("efi")
-                || os.at("loader").attribute("type").equals("pflash")
-                || keyword(os.text("loader")).contains("ovmf");
+        return Values.oneOf(os.attribute("firmware"), "firmware", "bios", "efi").equals("efi")
+                || Values.oneOf(os.at("loader").attribute("type"), "loader type", "rom", "pflash").equals("pflash")
+                || keyword(os.text("loader")).matches(".*(ovmf|edk2).*");
     }
 
     /** Firmware that supports Secure Boot enforces it only if keys are enrolled. */
     private static boolean hasSecureBoot(Node os) {
         var features = new HashMap<String, Boolean>();
         for (var feature : os.at("firmware").all("feature")) {
-            features.put(feature.attribute("name"), isTrue(feature.attribute("enabled")));
+            features.put(feature.attribute("name"), Values.flag(feature.attribute("enabled"), "a firmware feature"));
         }
         var template = keyword(Values.fileName(os.at("nvram").attribute("template")));
         boolean supported =
-                features.getOrDefault("secure-boot", isTrue(os.at("loader").attribute("secure")));
+                features.getOrDefault("secure-boot", Values.flag(os.at("loader").attribute("secure"), "secure"));
         boolean enrolled = template.contains("secboot") || template.matches(".*[.-]ms[.-].*");
         return features.getOrDefault("enrolled-keys", template.isEmpty() ? supported : enrolled);
     }
@@ -135,7 +135,7 @@ final class Libvirt {
                         source.attribute("file"),
                         source.attribute("dev"),
                         source.attribute("volume"));
-        var device = disk.attribute("device");
+        var device = Values.oneOf(disk.attribute("device"), "device", "disk", "lun", "cdrom", "floppy");
         if (device.equals("cdrom") || device.equals("floppy")) {
             var medium = first(path, source.attribute("name"));
             vm.warnIf(device.equals("cdrom") && !medium.isEmpty(), LeftBehind.iso(medium));
@@ -149,15 +149,22 @@ final class Libvirt {
                         disk.at("target").attribute("dev"),
                         path.isEmpty() || indirect
                                 ? new ForeignVm.External(first(path, volume(disk)))
-                                : new ForeignVm.File(path, Optional.of(format(disk)), false),
+                                : new ForeignVm.File(path, Optional.of(format(disk)), false, Optional.empty(), parents(disk)),
                         controller(disk),
                         Optional.empty(),
-                        Values.number(disk.at("boot").attribute("order")));
+                        disk.find("boot").map(boot -> Values.amount(boot.attribute("order"), 1, "boot order")));
+        Draft.checkSectorSize("Disk " + id, disk.at("blockio").attribute("logical_block_size"));
         vm.warnIf(
                 indirect,
                 "Disk %s is encrypted, or is only a part of its file. The file given with --disk must be a plain copy."
                         .formatted(id));
         vm.warnIf(disk.has("shareable"), LeftBehind.sharedDisk(id));
+    }
+
+    /** The XML's depth bounds the calls. */
+    private static int parents(Node disk) {
+        var parent = disk.at("backingStore");
+        return parent.has("source") ? 1 + parents(parent) : 0;
     }
 
     private static String volume(Node disk) {

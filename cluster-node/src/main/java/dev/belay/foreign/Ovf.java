@@ -9,6 +9,7 @@ import dev.belay.model.GuestSystem;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -41,7 +42,13 @@ final class Ovf {
         }
 
         String setting(String key) {
-            return first(Ovf.setting(own, key), Ovf.setting(general, key));
+            return first(OvfDialects.vmware(own, key), OvfDialects.vmware(general, key));
+        }
+
+        /** Returns a drive's place on its controller. */
+        long position() {
+            var xen = OvfDialects.option(get("Connection"), "device");
+            return Values.number(first(xen, get("AddressOnParent"))).orElse(0L);
         }
     }
 
@@ -121,15 +128,10 @@ final class Ovf {
         var boxHardware = box.at("Hardware");
         vm.name(name(system));
         vm.system(system(system.at("OperatingSystemSection"), box));
-        var firmware =
-                first(setting(hardware, "firmware"), boxHardware.at("Firmware").attribute("type"));
-        vm.firmware(
-                keyword(firmware).startsWith("efi"),
-                isTrue(setting(hardware, "bootOptions.efiSecureBootEnabled"))
-                        || isTrue(setting(hardware, "uefi.secureBoot.enabled")));
+        OvfDialects.readFirmware(vm, system);
         vm.uuid(
                 first(
-                        setting(hardware, "uuid"),
+                        OvfDialects.vmware(hardware, "uuid"),
                         boxHardware.attribute("uuid"),
                         box.attribute("uuid")));
         var tpm = keyword(boxHardware.at("TrustedPlatformModule").attribute("type"));
@@ -147,18 +149,6 @@ final class Ovf {
                 system.text("Name"),
                 system.at("Machine").attribute("name"),
                 system.attribute("id"));
-    }
-
-    /** Returns one of VMware's settings. */
-    private static String setting(Node parent, String key) {
-        for (var kind : List.of("Config", "ExtraConfig")) {
-            for (var setting : parent.all(kind)) {
-                if (setting.attribute("key").equalsIgnoreCase(key)) {
-                    return setting.attribute("value");
-                }
-            }
-        }
-        return "";
     }
 
     private static Optional<GuestSystem> system(Node section, Node box) {
@@ -199,13 +189,7 @@ final class Ovf {
     private void devices(Draft vm, Node system) {
         var hardware = system.at("VirtualHardwareSection");
         var items = items(hardware);
-        var controllers = new HashMap<String, String>();
-        items.forEach(item ->
-                controller(item).ifPresent(c -> controllers.put(item.get("InstanceID"), c)));
-        var bootOrder = new HashMap<String, Long>();
-        for (var entry : system.all("BootOrderSection")) {
-            bootOrder.putIfAbsent(entry.attribute("instanceId"), (long) bootOrder.size());
-        }
+        var drives = new LinkedHashMap<String, List<Item>>();
         var adapters =
                 system.at("Machine", "Hardware", "Network").all("Adapter").stream()
                         .filter(adapter -> isTrue(adapter.attribute("enabled")))
@@ -224,33 +208,66 @@ final class Ovf {
                     var nic =
                             vm.nic(
                                     network,
-                                    first(item.get("Address"), mac),
-                                    first(subtype, "unknown"),
+                                    // In oVirt, Address is the PCI address.
+                                    first(item.get("MACAddress"), item.get("Address"), mac),
+                                    OvfDialects.nicModel(subtype),
                                     "");
                     vm.warnIf(!virtualBox && !network.isEmpty(), LeftBehind.possibleVlan(network));
                     vm.warnIf(
-                            isFalse(item.get("AutomaticAllocation")), LeftBehind.disconnected(nic));
+                            isFalse(first(item.get("Linked"), item.get("AutomaticAllocation"))), LeftBehind.disconnected(nic));
                 }
                 case "15", "16" ->
                         medium(item.get("HostResource"))
                                 .ifPresent(file -> vm.warn(LeftBehind.iso(file.attribute("href"))));
-                case "17", "31" ->
-                        disk(
-                                vm,
-                                item,
-                                controllers.getOrDefault(item.get("Parent"), "unknown"),
-                                Optional.ofNullable(bootOrder.get(item.get("InstanceID"))));
+                case "14" -> {} // Floppy drives are left behind.
                 default -> {
-                    if (subtype.equals("vmware.vtpm")) {
+                    if (isDisk(item)) {
+                        drives.computeIfAbsent(item.get("Parent"), _ -> new ArrayList<>()).add(item);
+                    } else if (subtype.equals("vmware.vtpm") || item.get("Type").equals("tpm")) {
                         vm.tpm(true);
                     } else if (subtype.startsWith("vmware.pci.passthrough")) {
                         vm.warn(LeftBehind.passthrough("PCI", item.get("ElementName")));
                     } else if (subtype.equals("vmware.nvdimm.device")) {
                         vm.warn("Persistent memory (NVDIMM) and its data are not imported.");
+                    } else if (resource(item).contains("disk/")) {
+                        throw Values.invalid("resource type for a disk", item.get("ResourceType"));
                     }
                 }
             }
         }
+        disks(vm, system, items, drives);
+    }
+
+    private boolean isDisk(Item item) {
+        var type = item.get("ResourceType");
+        return type.equals("17") || type.equals("31") || (type.equals("19") && !resource(item).isEmpty());
+    }
+
+    /** XenCenter may link an item to its disk only by giving both the same ID. */
+    private String resource(Item item) {
+        var id = item.get("InstanceID");
+        boolean linked = item.get("ResourceType").equals("19") && disks.containsKey(id);
+        return first(item.get("HostResource"), linked ? "/disk/" + id : "");
+    }
+
+    private void disks(Draft vm, Node system, List<Item> items, Map<String, List<Item>> byController) {
+        var controllers = new HashMap<String, String>();
+        items.forEach(item ->
+                controller(item).ifPresent(c -> controllers.put(item.get("InstanceID"), c)));
+        var bootOrder = new HashMap<String, Long>();
+        for (var entry : system.all("BootOrderSection")) {
+            bootOrder.putIfAbsent(entry.attribute("instanceId"), (long) bootOrder.size());
+        }
+        byController.forEach((parent, drives) -> {
+            drives.sort(Comparator.comparingLong(Item::position));
+            for (var item : drives) {
+                disk(
+                        vm,
+                        item,
+                        controllers.getOrDefault(parent, "unknown"),
+                        Optional.ofNullable(bootOrder.get(item.get("InstanceID"))));
+            }
+        });
     }
 
     private static Optional<String> controller(Item item) {
@@ -305,7 +322,7 @@ final class Ovf {
     }
 
     private void disk(Draft vm, Item item, String controller, Optional<Long> bootOrder) {
-        var resource = item.get("HostResource");
+        var resource = resource(item);
         if (resource.isEmpty() && !quantity(item).isEmpty()) {
             // Without a resource, the item asks for a new disk of this size.
             long size =
@@ -339,7 +356,18 @@ final class Ovf {
                 sized
                         ? Optional.of(Values.amount(capacity, unit, "disk size"))
                         : Optional.<Long>empty();
-        var added = vm.disk(id, origin, controller, size, bootOrder);
+        var bus = disk.attribute("disk-interface");
+        var added =
+                vm.disk(
+                        id,
+                        origin,
+                        Controllers.named(bus, first(bus, controller)),
+                        size,
+                        OvfDialects.isBootDisk(disk) ? Optional.of(-1L) : bootOrder);
+        vm.warnIf(isFalse(item.get("IsPlugged")), LeftBehind.disconnected("Disk " + added));
+        if (keyword(item.setting("virtualDiskFormat")).equals("native_4k")) {
+            Draft.checkSectorSize("Disk " + added, "4096");
+        }
         vm.warnIf(
                 keyword(item.setting("backing.sharing")).contains("multiwriter"),
                 LeftBehind.sharedDisk(added));
@@ -358,11 +386,6 @@ final class Ovf {
 
     private static ForeignVm.Origin origin(Node file, String formatUri) {
         var href = file.attribute("href");
-        if (!file.attribute("chunkSize").isEmpty()) {
-            throw new ImportException(
-                    "The file %s is split into chunks.".formatted(Values.quoted(href)),
-                    "Export the VM again without a chunk size.");
-        }
         var compression = file.attribute("compression");
         if (!List.of("", "identity", "gzip").contains(compression)) {
             throw Values.invalid("compression", compression);
@@ -372,6 +395,8 @@ final class Ovf {
         }
         var uri = keyword(formatUri);
         var format = List.of("vmdk", "qcow2").stream().filter(uri::contains).findFirst();
-        return new ForeignVm.File(href, format, compression.equals("gzip"));
+        // oVirt and XenCenter give the space that the disk took at the source instead.
+        var length = Values.number(file.attribute("size")).filter(size -> size > 0 && uri.contains("vmdk"));
+        return new ForeignVm.File(href, format, compression.equals("gzip"), length, 0);
     }
 }

@@ -32,6 +32,7 @@ final class Proxmox {
     private static final Pattern SIZE = Pattern.compile("(\\d{1,18}(?:\\.\\d{1,9})?)([KMGT]?)");
     private static final Pattern NIC_MODEL =
             Pattern.compile("virtio|e1000.*|rtl8139|vmxnet3|pcnet|ne2k_.*|i8255.*");
+    private static final Pattern SECTOR_SIZE = Pattern.compile("logical_block_size=(\\w+)");
     private static final int MAX_OPTIONS_LENGTH = 4096;
 
     private final Map<String, String> settings = new HashMap<>();
@@ -107,12 +108,18 @@ final class Proxmox {
         vm.memory(first(options("memory").main("current"), "512"), Values.MIB);
         vm.system(system(get("ostype")));
         vm.firmware(
-                get("bios").equals("ovmf"), isTrue(options("efidisk0").get("pre-enrolled-keys")));
+                Values.oneOf(get("bios"), "bios", "seabios", "ovmf").equals("ovmf"),
+                Values.flag(options("efidisk0").get("pre-enrolled-keys"), "pre-enrolled-keys"));
+        SECTOR_SIZE
+                .matcher(get("args"))
+                .results()
+                .forEach(size -> Draft.checkSectorSize("A disk in args", size.group(1)));
         vm.tpm(settings.containsKey("tpmstate0"));
         vm.uuid(options("smbios1").get("uuid"));
-        vm.guestAgent(isTrue(options("agent").main("enabled")));
+        vm.guestAgent(Values.flag(options("agent").main("enabled"), "agent"));
         var order = first(options("boot").get("order"), get("bootdisk"));
         var bootOrder = List.of(Values.cut(order, 1000).split(";", -1));
+        vm.checkBootOrder(bootOrder, settings::containsKey);
         settings.keySet().stream()
                 .sorted()
                 .map(DEVICE::matcher)
@@ -161,7 +168,7 @@ final class Proxmox {
             return;
         }
         boolean empty = volume.equals("none") || volume.equals("cdrom");
-        if (empty || options.get("media").equals("cdrom")) {
+        if (empty || Values.oneOf(options.get("media"), "media", "disk", "cdrom").equals("cdrom")) {
             vm.warnIf(!empty, LeftBehind.iso(volume));
             return;
         }
@@ -179,8 +186,9 @@ final class Proxmox {
     /** A device is raw, whatever its guest has written to its first sector. */
     private static Optional<String> format(String path, Options options) {
         var implied = path.startsWith("/dev/") ? "raw" : Values.extension(path);
-        return Optional.of(first(options.get("format"), implied))
-                .filter(List.of("raw", "qcow2", "qcow", "qed", "vmdk")::contains);
+        String[] known = {"raw", "qcow2", "qcow", "qed", "vmdk"};
+        return Optional.of(first(Values.oneOf(options.get("format"), "format", known), implied))
+                .filter(List.of(known)::contains);
     }
 
     private static Optional<Long> size(String text) {

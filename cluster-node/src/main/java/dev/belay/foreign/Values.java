@@ -2,6 +2,7 @@ package dev.belay.foreign;
 
 import dev.belay.input.Fields;
 import java.util.Collection;
+import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -69,6 +70,23 @@ final class Values {
             case "true", "yes", "on", "1" -> true;
             default -> false;
         };
+    }
+
+    /** Reads a switch that decides the guest's hardware, so an unknown value is refused. */
+    static boolean flag(String text, String setting) {
+        return isTrue(
+                oneOf(keyword(text), setting, "true", "false", "yes", "no", "on", "off", "1", "0"));
+    }
+
+    /** Returns the text if it is empty or known, and refuses anything else. */
+    static String oneOf(String text, String setting, String... known) {
+        if (!text.isEmpty() && !List.of(known).contains(text)) {
+            throw new ImportException(
+                    "The description has an unknown value for %s: %s."
+                            .formatted(setting, quoted(text)),
+                    "Change it to one of: %s.".formatted(String.join(", ", known)));
+        }
+        return text;
     }
 
     static boolean isFalse(String text) {

@@ -94,6 +94,16 @@ final class Vmx {
         return settings.getOrDefault(key, "");
     }
 
+    private boolean flag(String key) {
+        return Values.flag(get(key), key);
+    }
+
+    /** Reads the firmware type, which VMware and VirtualBox name alike. */
+    static boolean isUefi(String type) {
+        return Values.oneOf(keyword(type), "firmware", "bios", "efi", "efi32", "efi64", "efidual")
+                .startsWith("efi");
+    }
+
     private ForeignVm vm() {
         if (settings.containsKey("encryption.data")) {
             if (get("memsize").isEmpty()) {
@@ -110,10 +120,11 @@ final class Vmx {
         vm.cpus(Values.amount(first(get("numvcpus"), "1"), 1, "CPU count"));
         vm.memory(get("memsize"), Values.MIB);
         vm.system(Systems.named(get("guestos")));
-        vm.firmware(keyword(get("firmware")).equals("efi"), isTrue(get("uefi.secureboot.enabled")));
-        vm.tpm(isTrue(get("vtpm.present")));
+        vm.firmware(isUefi(get("firmware")), flag("uefi.secureboot.enabled"));
+        vm.tpm(flag("vtpm.present"));
         vm.uuid(get("uuid.bios"));
         var bootOrder = List.of(keyword(get("bios.hddorder")).replace(" ", "").split(",", -1));
+        vm.checkBootOrder(bootOrder, slot -> isTrue(get(slot + ".present")));
         present(DRIVE).stream()
                 .sorted(
                         Comparator.<Matcher>comparingInt(key -> BUSES.indexOf(key.group(2)))
@@ -132,16 +143,15 @@ final class Vmx {
 
     private List<Matcher> present(Pattern pattern) {
         return settings.keySet().stream()
-                .filter(key -> isTrue(get(key)))
                 .sorted()
                 .map(pattern::matcher)
-                .filter(Matcher::matches)
+                .filter(key -> key.matches() && flag(key.group()))
                 .toList();
     }
 
     private void drive(String slot, String bus, String index, List<String> bootOrder) {
         var controller = bus + index;
-        if (isFalse(get(controller + ".present"))) {
+        if (!get(controller + ".present").isEmpty() && !flag(controller + ".present")) {
             return;
         }
         var type = keyword(get(slot + ".devicetype"));

@@ -112,13 +112,8 @@ final class Xva {
         vm.cpus(Values.amount(cpus, 1, "CPU count"));
         vm.memory(fields.text("memory_static_max"), 1);
         vm.system(system(fields));
-        boolean uefi = keyword(fields.text("HVM_boot_params", "firmware")).equals("uefi");
-        var secureBoot = fields.text("platform", "secureboot");
-        vm.firmware(uefi, isTrue(secureBoot));
-        vm.warnIf(
-                uefi && secureBoot.equals("auto"),
-                "Secure Boot depends on the source's pool, and is turned off. To turn it on, set firmware: uefi-secure.");
-        vm.tpm(!fields.at("VTPMs").children().isEmpty() || isTrue(fields.text("platform", "vtpm")));
+        vm.xenFirmware(fields.text("HVM_boot_params", "firmware"), fields.text("platform", "secureboot"));
+        vm.tpm(!fields.at("VTPMs").children().isEmpty() || Values.flag(fields.text("platform", "vtpm"), "vtpm"));
         sorted(fields.at("VBDs"), "VBD", "userdevice").forEach(vbd -> drive(vm, vbd));
         for (var vif : sorted(fields.at("VIFs"), "VIF", "device")) {
             var network =
@@ -161,7 +156,7 @@ final class Xva {
         if (isTrue(vbd.text("empty"))) {
             return;
         }
-        if (!keyword(vbd.text("type")).equals("disk")) {
+        if (!Values.oneOf(keyword(vbd.text("type")), "a drive's type", "disk", "cd", "floppy").equals("disk")) {
             find("VDI", id).ifPresent(vdi -> vm.warn(LeftBehind.iso(vdi.text("name_label"))));
             return;
         }
@@ -185,7 +180,7 @@ final class Xva {
                         new ForeignVm.Chunks(id),
                         Controllers.XEN,
                         Optional.of(Values.amount(vdi.text("virtual_size"), 1, "disk size")),
-                        isTrue(vbd.text("bootable")) ? Optional.of(0L) : Optional.empty());
+                        Values.flag(vbd.text("bootable"), "bootable") ? Optional.of(0L) : Optional.empty());
         vm.warnIf(isTrue(vdi.text("sharable")), LeftBehind.sharedDisk(disk));
     }
 }

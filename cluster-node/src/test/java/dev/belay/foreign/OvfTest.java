@@ -102,9 +102,60 @@ class OvfTest {
     void aDiskThatCannotBeReadInFullIsRefused() {
         assertThat(refusal(OVF.replace("fileRef=\"f2\"", "fileRef=\"f9\""))).contains("file 'f9'");
         assertThat(refusal(OVF.replace("/disk/app", "/disk/lost"))).contains("disk 'lost'");
-        assertThat(refusal(OVF.replace("\"app.img\"", "\"a\" chunkSize=\"9\""))).contains("chunks");
         assertThat(refusal(OVF.replace("capacity=\"4096\"", "parentRef=\"db\"")))
                 .contains("changes");
+    }
+
+    private static ForeignVm withTwoDisks(String second, String system, String items) {
+        return Samples.only(
+                """
+                <Envelope>
+                  <DiskSection><Disk diskId="a" capacity="1"/><Disk diskId="b" capacity="1" %s/></DiskSection>
+                  <VirtualSystem>%s<VirtualHardwareSection>
+                    <Item><ResourceType>4</ResourceType><VirtualQuantity>64</VirtualQuantity></Item>%s
+                  </VirtualHardwareSection></VirtualSystem>
+                </Envelope>
+                """
+                        .formatted(second, system, items));
+    }
+
+    @Test
+    void theExtensionsOfOvirtAreRead() {
+        var vm =
+                withTwoDisks(
+                        "boot='true' disk-interface='VirtIO'",
+                        "<BiosType>2</BiosType>",
+                        """
+                        <Item><ResourceType>17</ResourceType><HostResource>ovf:disk/a</HostResource></Item>
+                        <Item><ResourceType>17</ResourceType><HostResource>ovf:disk/b</HostResource></Item>
+                        <Item>
+                          <ResourceType>10</ResourceType><ResourceSubType>3</ResourceSubType>
+                          <MACAddress>56:6f:00:00:00:07</MACAddress><Address>{type=pci}</Address>
+                        </Item>
+                        """);
+
+        assertThat(vm.firmware()).isEqualTo(Firmware.UEFI);
+        assertThat(vm.disks()).extracting(Disk::id, Disk::virtio).containsExactly(tuple("b", true), tuple("a", false));
+        assertThat(vm.nics())
+                .extracting(Nic::mac, Nic::model)
+                .containsExactly(tuple(Optional.of("56:6f:00:00:00:07"), CardModel.VIRTIO));
+    }
+
+    @Test
+    void theExtensionsOfXenCenterAreRead() {
+        var items =
+                """
+                <Item><ResourceType>19</ResourceType><InstanceID>b</InstanceID><Connection>b,device=1</Connection></Item>
+                <Item><ResourceType>19</ResourceType><InstanceID>a</InstanceID><Connection>a,device=0</Connection></Item>
+                <VirtualSystemOtherConfigurationData Name="HVM_boot_params">
+                  <Value>order=dc;firmware=uefi</Value>
+                </VirtualSystemOtherConfigurationData>
+                """;
+        var vm = withTwoDisks("", "", items);
+
+        assertThat(vm.firmware()).isEqualTo(Firmware.UEFI);
+        assertThat(vm.disks()).extracting(Disk::id).containsExactly("a", "b");
+        assertThat(withTwoDisks("isBootable='true'", "", items).disks()).extracting(Disk::id).containsExactly("b", "a");
     }
 
     @Test

@@ -61,7 +61,7 @@ sealed interface DiskSource {
                     export.isXva() && disk.sizeBytes().isPresent()
                             ? new Chunks(directory)
                             : missing(export, disk, directory);
-            case ForeignVm.File(var reference, _, var gzip) -> {
+            case ForeignVm.File(var reference, _, var gzip, _, _) -> {
                 var found = export.find(reference);
                 var format =
                         described.or(
