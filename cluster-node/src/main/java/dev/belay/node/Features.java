@@ -28,6 +28,7 @@ import dev.belay.http.Endpoint;
 import dev.belay.http.HttpApi;
 import dev.belay.http.HttpServer;
 import dev.belay.os.PeriodicTask;
+import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.tunnel.Tunnel;
 import java.util.ArrayList;
 import java.util.List;
@@ -59,6 +60,7 @@ final class Features {
             Optional<LeaseKeeper> lease,
             Tunnel tunnel,
             DrillRunner.Servers drills,
+            Optional<BulkQueue> bulk,
             Consumer<Boolean> hasAccounts,
             IntConsumer rememberVersion,
             Runnable restart,
@@ -91,7 +93,7 @@ final class Features {
         add(EncryptionFeature.of(node, parts.tunnel()));
         add(ImageFeature.of(node));
         add(new Feature(VmFeature::resources));
-        var staging = node.hypervisor().map(_ -> new Staging(node.settings()));
+        var staging = parts.bulk().map(bulk -> new Staging(node.settings(), bulk));
         add(ImportFeature.of(node, staging));
         add(AdoptionFeature.of(node, staging));
         add(ServerFeature.of(node));

@@ -5,6 +5,7 @@ import dev.belay.cluster.QemusOfOthers;
 import dev.belay.config.NodeSettings;
 import dev.belay.model.ServerName;
 import dev.belay.qemu.QemuHypervisor;
+import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.QemuSettingsBuilder;
 import dev.belay.qemu.network.TapNames;
@@ -18,7 +19,12 @@ import java.util.function.Supplier;
  *
  * @param uplinks begins to look at them; asked once
  */
-public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks) {
+public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks, BulkQueue bulk) {
+    /** Creates a machine whose hypervisor queues no work of its own. */
+    public Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks) {
+        this(hypervisor, uplinks, new BulkQueue());
+    }
+
     /** QEMU and the kernel. */
     static Machine real(NodeSettings settings) {
         var others = new QemusOfOthers(settings.directory(), settings.lifelines().node());
@@ -40,7 +46,8 @@ public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks) {
                                         settings.number("detour.port"),
                                         settings.isOn("detour.allowed")),
                                 qemu::announce,
-                                Thread.ofPlatform().daemon().name("uplinks").factory()));
+                                Thread.ofPlatform().daemon().name("uplinks").factory()),
+                qemu.bulk());
     }
 
     /** A confined QEMU cannot resolve names. */

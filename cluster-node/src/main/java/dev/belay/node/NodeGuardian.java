@@ -21,6 +21,7 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.persistence.kryo.KryoSerializer;
 import dev.belay.persistence.raft.JournalExtension;
+import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.network.KernelIsolation;
 import dev.belay.replica.FloorFiles;
 import dev.belay.replica.Hypervisor;
@@ -68,7 +69,8 @@ final class NodeGuardian {
             LeaseKeeper lease,
             IncarnationFile file,
             FloorFiles floors,
-            Uplinks uplinks) {}
+            Uplinks uplinks,
+            BulkQueue bulk) {}
 
     private static final Duration LOOK_AT_UPLINKS = Duration.ofSeconds(1);
 

@@ -284,7 +284,7 @@ public final class RunningNode {
             lease.forgetGrants();
             hypervisor.replicas().holdStill();
         });
-        return new ServerParts(hypervisor, found, lease, file, floors, machine.uplinks().get());
+        return new ServerParts(hypervisor, found, lease, file, floors, machine.uplinks().get(), machine.bulk());
     }
 
     private static Incarnation held(NodeSettings settings, IncarnationFile file) {
@@ -455,6 +455,7 @@ public final class RunningNode {
                         lease,
                         tunnel,
                         wiring.drills(),
+                        server.map(ServerParts::bulk),
                         hasAccounts,
                         version -> remember(settings, version),
                         startAnew,

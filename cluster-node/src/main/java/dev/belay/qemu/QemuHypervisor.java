@@ -3,6 +3,7 @@ package dev.belay.qemu;
 import dev.belay.cluster.ClusterVersion;
 import dev.belay.cluster.OtherQemus;
 import dev.belay.model.RunRight;
+import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.pair.PairQmp;
 import dev.belay.qemu.pair.Takeover;
@@ -55,6 +56,10 @@ public final class QemuHypervisor implements AutoCloseable {
 
     public Hypervisor ports() {
         return new Hypervisor(replicas, pairWork, look);
+    }
+
+    public BulkQueue bulk() {
+        return shared.bulk();
     }
 
     Replicas replicas() {

@@ -2,6 +2,7 @@ package dev.belay.qemu;
 
 import dev.belay.model.ClusterImage;
 import dev.belay.os.DurableFile;
+import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.ImagePaths;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.GuestLine;
@@ -55,6 +56,7 @@ final class ServerImages implements ImageStore {
 
     private final QemuSettings settings;
     private final ToLongFunction<Path> room;
+    private final BulkQueue bulk;
     private final ImagePaths paths;
     private final Semaphore sendings = new Semaphore(MOST_AT_ONCE);
     private final Semaphore additions = new Semaphore(MOST_AT_ONCE);
@@ -67,17 +69,22 @@ final class ServerImages implements ImageStore {
 
     private final Map<String, String> lacking = new ConcurrentHashMap<>();
 
-    ServerImages(QemuSettings settings) {
-        this(settings, folder -> folder.toFile().getUsableSpace());
+    ServerImages(QemuSettings settings, BulkQueue bulk) {
+        this(settings, bulk, folder -> folder.toFile().getUsableSpace());
     }
 
     /**
      * @param room tells how many bytes are free where a folder lies
      */
-    ServerImages(QemuSettings settings, ToLongFunction<Path> room) {
+    ServerImages(QemuSettings settings, BulkQueue bulk, ToLongFunction<Path> room) {
+        this.bulk = bulk;
         this.settings = settings;
         this.room = room;
         this.paths = ImagePaths.of(settings);
+    }
+
+    BulkQueue bulk() {
+        return bulk;
     }
 
     ImagePaths paths() {

@@ -1,8 +1,8 @@
 package dev.belay.qemu;
 
-import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.cluster.OtherQemus;
 import dev.belay.model.VmName;
+import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.LegFiles;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.network.Gate;
@@ -40,6 +40,7 @@ record SharedParts(
         var legs = new LegFiles(settings);
         var installation = new Installation(settings);
         var replicas = new KnownReplicas();
+        var bulk = new BulkQueue();
         return new SharedParts(
                 settings,
                 installation,
@@ -50,11 +51,11 @@ record SharedParts(
                 new Remains(gate, legs, settings.runDir()),
                 new GrantedLeases(settings.killBudget()),
                 new VmWork(),
-                new BulkQueue(),
+                bulk,
                 replicas,
                 new QemuFolders(installation, others, replicas, clusterVersion),
                 ConcurrentHashMap.newKeySet(),
-                new ServerImages(settings),
+                new ServerImages(settings, bulk),
                 new Confinement(settings, clusterVersion),
                 clusterVersion);
     }

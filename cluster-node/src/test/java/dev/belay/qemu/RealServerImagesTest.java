@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.model.ClusterImage;
 import dev.belay.os.Tool;
+import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
@@ -55,7 +56,7 @@ class RealServerImagesTest {
     @BeforeEach
     void open() {
         settings = QemuLab.settings(dir, "alpha", "BELAY_QEMU");
-        images = new ServerImages(settings);
+        images = new ServerImages(settings, new BulkQueue());
     }
 
     /** As most people have them. What they become has the same bytes for the guest. */
@@ -140,7 +141,7 @@ class RealServerImagesTest {
                 programs.resolve(settings.img().getFileName()),
                 "#!/bin/sh\n[ \"$1\" != convert ] || { printf '(5.00/100%%%%)\\r'; exec sleep 1000; }\nexec '%s' \"$@\"\n"
                         .formatted(settings.img()));
-        images = new ServerImages(settings.withProgramsIn(programs));
+        images = new ServerImages(settings.withProgramsIn(programs), new BulkQueue());
         var line = begin(file, _ -> Optional.empty());
         assertThat(line.read()).isNotEmpty();
         Awaitility.await().atMost(PATIENCE).until(() -> !names().isEmpty());
@@ -156,7 +157,7 @@ class RealServerImagesTest {
         var image = cluster.getFirst();
         var bytes = all(images.read(image).toCompletableFuture().join());
         var folder = Files.createDirectory(dir.resolve("bravo"));
-        var other = new ServerImages(QemuLab.settings(folder, "bravo", "BELAY_QEMU"));
+        var other = new ServerImages(QemuLab.settings(folder, "bravo", "BELAY_QEMU"), new BulkQueue());
         assertThat(other.keep(cluster, Set::of)).containsExactly(image);
         assertThat(other.lacking()).containsEntry(image.reference(), "not transferred yet");
 
@@ -190,7 +191,7 @@ class RealServerImagesTest {
             open.setLength(open.length() / 2);
         }
 
-        assertThat(new ServerImages(settings).keep(cluster, Set::of)).containsExactly(image);
+        assertThat(new ServerImages(settings, new BulkQueue()).keep(cluster, Set::of)).containsExactly(image);
 
         assertThat(names())
                 .containsExactlyInAnyOrder(

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.model.ClusterImage;
+import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.GuestLine;
 import dev.belay.replica.ImageStore.Admission;
@@ -57,7 +58,7 @@ class ServerImagesTest {
     }
 
     private ServerImages roomy() {
-        return new ServerImages(settings, _ -> Long.MAX_VALUE);
+        return new ServerImages(settings, new BulkQueue(), _ -> Long.MAX_VALUE);
     }
 
     private long room(Path folder) {
@@ -111,7 +112,7 @@ class ServerImagesTest {
 
     @Test
     void aConversionEndsBeforeTheDiskIsFull() throws IOException {
-        var line = begin(new ServerImages(settings, this::room), file(""), this::admit);
+        var line = begin(new ServerImages(settings, new BulkQueue(), this::room), file(""), this::admit);
 
         assertThat(end(line)).contains("0 MiB are free", "Free up space");
 
@@ -120,7 +121,7 @@ class ServerImagesTest {
 
     @Test
     void aCopyEndsBeforeTheDiskIsFull() throws IOException {
-        var line = begin(new ServerImages(settings, this::room), medium(), this::admit);
+        var line = begin(new ServerImages(settings, new BulkQueue(), this::room), medium(), this::admit);
 
         assertThat(end(line)).contains("Free up space");
 
@@ -129,7 +130,7 @@ class ServerImagesTest {
 
     @Test
     void whatComesFromAnotherServerEndsBeforeTheDiskIsFull() {
-        var images = new ServerImages(settings, this::room);
+        var images = new ServerImages(settings, new BulkQueue(), this::room);
 
         assertThatThrownBy(() -> images.take(IMAGE, new ByteArrayInputStream(new byte[LENGTH])))
                 .hasMessageContaining("Free up space");

@@ -6,6 +6,7 @@ import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.model.ServerName;
 import dev.belay.os.Directories;
+import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.ImportedDisks;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.network.Taps;
@@ -34,6 +35,7 @@ public final class Staging {
     public static final Duration GRACE = Duration.ofMinutes(1);
 
     private final QemuSettings settings;
+    private final BulkQueue bulk;
     private final Path root;
     private final ToLongFunction<Path> freeSpace;
     private final Set<Path> active = new HashSet<>();
@@ -41,11 +43,12 @@ public final class Staging {
     /** Only the sweeping thread uses this. */
     private final Map<Path, Long> unneededSince = new HashMap<>();
 
-    public Staging(NodeSettings node) {
-        this(node.qemu(), directory -> directory.toFile().getUsableSpace());
+    public Staging(NodeSettings node, BulkQueue bulk) {
+        this(node.qemu(), bulk, directory -> directory.toFile().getUsableSpace());
     }
 
-    public Staging(QemuSettings settings, ToLongFunction<Path> freeSpace) {
+    public Staging(QemuSettings settings, BulkQueue bulk, ToLongFunction<Path> freeSpace) {
+        this.bulk = bulk;
         this.settings = settings;
         this.root = ImportedDisks.of(settings).root();
         this.freeSpace = freeSpace;
@@ -53,6 +56,10 @@ public final class Staging {
 
     public QemuSettings settings() {
         return settings;
+    }
+
+    public BulkQueue bulk() {
+        return bulk;
     }
 
     public ServerName server() {

@@ -6,6 +6,7 @@ import dev.belay.foreign.Exports;
 import dev.belay.foreign.disk.Staging;
 import dev.belay.http.TestNode;
 import dev.belay.qemu.QemuLab;
+import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.ImportedDisks;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -46,7 +47,7 @@ class ImportApiTest {
     void start() throws IOException {
         var settings = QemuLab.settings(dir, "alpha", "BELAY_QEMU");
         imports = ImportedDisks.of(settings).root();
-        staging = new Staging(settings, path -> freeSpace.applyAsLong(path));
+        staging = new Staging(settings, new BulkQueue(), path -> freeSpace.applyAsLong(path));
         node = new TestNode(admin -> admin.staging = Optional.of(staging));
         var bytes = new byte[12 * MIB];
         new Random(1).nextBytes(bytes);
