@@ -6,7 +6,6 @@ import dev.belay.model.Firmware;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmSpec;
-import dev.belay.os.Waiting;
 import dev.belay.qemu.host.Boot;
 import dev.belay.qemu.host.QemuBuild;
 import dev.belay.qemu.pair.PairQmp;
@@ -16,6 +15,8 @@ import dev.belay.qemu.replica.Remains;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.HypervisorException;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -31,7 +32,8 @@ import org.slf4j.LoggerFactory;
 final class InstalledQemu {
     private static final Logger log = LoggerFactory.getLogger(InstalledQemu.class);
     private static final String ACCEL = ",accel=[^,]*";
-    private static final long AGAIN_MILLIS = 10_000;
+    private static final Duration FIRST_RETRY = Duration.ofSeconds(10);
+    private static final Duration LONGEST_RETRY = Duration.ofMinutes(5);
 
     /** Older nodes compare the CPU's text as a whole, and report only its model. */
     private static final int CPU_DETAILS_SINCE = 3;
@@ -46,6 +48,17 @@ final class InstalledQemu {
             GuestCpu cpu,
             Supplier<Optional<String>> unproven) {}
 
+    /** When to probe a build again that has failed. Any other build is probed at once. */
+    private record Retry(QemuBuild build, Duration delay, long failedAt) {
+        boolean postpones(QemuBuild installed) {
+            return build.equals(installed) && System.nanoTime() - failedAt < delay.toNanos();
+        }
+
+        Duration nextDelay() {
+            return Collections.min(List.of(delay.multipliedBy(2), LONGEST_RETRY));
+        }
+    }
+
     private final IntSupplier clusterVersion;
     private final QemuFolders folders;
     private final AtomicBoolean looking = new AtomicBoolean();
@@ -54,6 +67,7 @@ final class InstalledQemu {
     private final Map<Installation.Platform, LockstepProof> uefi = new ConcurrentHashMap<>();
 
     private volatile @Nullable Seen seen;
+    private volatile Optional<Retry> retry = Optional.empty();
 
     /** Why the newest look failed. */
     private volatile Optional<String> failure = Optional.empty();
@@ -73,7 +87,8 @@ final class InstalledQemu {
                 && build.map(installation::platform).equals(Optional.of(known.platform()))) {
             return Optional.of(report(known, known.unproven().get()));
         }
-        build.filter(_ -> looking.compareAndSet(false, true))
+        build.filter(there -> retry.filter(last -> last.postpones(there)).isEmpty())
+                .filter(_ -> looking.compareAndSet(false, true))
                 .ifPresent(there ->
                         Thread.ofVirtual()
                                 .name("installed-qemu")
@@ -116,13 +131,15 @@ final class InstalledQemu {
             proof.seek();
             seen = new Seen(platform, version, machine, cpu, () -> broken.or(proof::unproven));
             failure = Optional.empty();
+            retry = Optional.empty();
         } catch (RuntimeException e) {
             log.warn(
                     "Cannot identify {}, so lockstep is unavailable on this server: {}",
                     settings.system(),
                     e.getMessage());
             failure = Optional.of(String.valueOf(e.getMessage()));
-            Waiting.millis(AGAIN_MILLIS);
+            var delay = retry.filter(last -> last.build().equals(build)).map(Retry::nextDelay);
+            retry = Optional.of(new Retry(build, delay.orElse(FIRST_RETRY), System.nanoTime()));
         } finally {
             looking.set(false);
         }

@@ -69,11 +69,15 @@ class InstalledQemuTest {
 
     @Test
     void aQemuThatNeverToldIsNotToldOf() {
-        install("exit 1");
+        install("echo probe >>" + dir.resolve("probes") + "; exit 1");
         var installed = installed();
         await().atMost(Duration.ofSeconds(60))
                 .during(Duration.ofMillis(300))
-                .until(() -> installed.now().isEmpty());
+                .until(() -> installed.now().isEmpty() && Files.exists(dir.resolve("probes")));
+        assertThat(dir.resolve("probes")).hasContent("probe");
+
+        install(WORKING);
+        await().atMost(Duration.ofSeconds(60)).until(() -> installed.now().isPresent());
     }
 
     @Test
