@@ -221,7 +221,7 @@ record VmCreation(
      * The state of an earlier VM, only if its entity told it: whoever knows less may not know that
      * the VM exists.
      */
-    private CompletionStage<VmState> earlier(VmName name) {
+    CompletionStage<VmState> earlier(VmName name) {
         return answered(entities.show(name))
                 .thenApply(shown -> {
                     if (!shown.current()) {
