@@ -35,6 +35,7 @@ public final class ColoPrimary {
     private final int disks;
     private final ReplicaFiles files;
     private final TpmSaver tpm;
+    private final boolean isAdopted;
 
     public ColoPrimary(Replica replica, PairQmp qmp, PairState state) {
         this.qmp = qmp;
@@ -45,6 +46,7 @@ public final class ColoPrimary {
         this.disks = replica.manifest().spec().disks().size();
         this.files = replica.files();
         this.tpm = replica.tpm();
+        this.isAdopted = replica.manifest().spec().adopted().isPresent();
     }
 
     /**
@@ -57,6 +59,9 @@ public final class ColoPrimary {
         // Else QEMU's main loop may wait for a secondary that hangs, and answer nothing.
         qmp.yank(this::leadsToSecondary);
         var migration = MigrationEnd.settle(qmp);
+        if (isAdopted) {
+            new ResumeGuard(qmp).removeFromSource();
+        }
         dropMirrors();
         Waiting.both(
                 () -> {

@@ -67,6 +67,9 @@ public final class GuestSending {
     }
 
     private void runOn() {
+        if (half.replica().manifest().spec().adopted().isPresent()) {
+            new ResumeGuard(qmp).removeFromSource();
+        }
         qmp.capabilities(false, "return-path", "pause-before-switchover", "auto-converge");
         if (!qmp.status().equals("running")) {
             qmp.tried("cont", QmpClient.arguments(), PairQmp.LIMIT);

@@ -30,6 +30,7 @@ public final class MigrationSource {
     private final long memoryBytes;
     private final DiskCopies copies;
     private final FlashWatch flash;
+    private final boolean isAdopted;
 
     public MigrationSource(
             QemuSettings settings,
@@ -47,6 +48,7 @@ public final class MigrationSource {
         this.news = news;
         var manifest = replica.manifest();
         this.memoryBytes = manifest.spec().memoryMiB() * QemuImg.MIB;
+        this.isAdopted = manifest.spec().adopted().isPresent();
         this.flash = new FlashWatch(qmp, manifest.spec());
         var target = state.partner().epoch();
         // What it borrows is there already.
@@ -71,6 +73,9 @@ public final class MigrationSource {
             var told = told(0, 50);
             copies.begin(state.at(), told, checkAborted);
             laps.lap(copies.await(told, checkAborted));
+        }
+        if (isAdopted) {
+            new ResumeGuard(qmp).add();
         }
         flash.begin();
         // Else a guest that writes faster than its memory is sent would never leave.

@@ -34,6 +34,9 @@ public final class MigrationTarget {
 
     public PairAddress listen() {
         var host = settings.nbdAddress();
+        if (replica.manifest().spec().adopted().isPresent()) {
+            new ResumeGuard(qmp).addToTarget();
+        }
         qmp.capabilities(true, "return-path");
         qmp.run(
                 "migrate-incoming",
@@ -65,6 +68,9 @@ public final class MigrationTarget {
         new DiskFiles(settings).inUse(replica.right());
         replica.joinBridges();
         openOutput.take();
+        if (replica.manifest().spec().adopted().isPresent()) {
+            new ResumeGuard(qmp).removeFromTarget();
+        }
         qmp.run("cont");
         laps.lap("unblocked network output and resumed the guest");
         Takeover.announce(qmp, replica.manifest().spec().nics().size());

@@ -1,0 +1,137 @@
+package dev.belay.qemu.pair;
+
+import dev.belay.os.Waiting;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.qmp.QmpException;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes QEMU refuse {@code virsh resume} until a migration is decided (safety.md 24). Blocks.
+ *
+ * <p>A migration leaves all block nodes inactive on both sides, and QEMU resumes a guest only if it
+ * can activate them. The guard is a node whose activation always fails. It lives in QEMU, so it also
+ * holds while the node process is down.
+ */
+record ResumeGuard(PairQmp qmp) {
+    private static final Logger log = LoggerFactory.getLogger(ResumeGuard.class);
+    private static final String NODE = "belay-is-migrating";
+
+    /** Every QEMU may read this file, and it never leaves the page cache because it is in use. */
+    private static final String ALWAYS_CACHED = "/lib64/ld-linux-x86-64.so.2";
+
+    private static final long POLL_MILLIS = 20;
+    private static final Duration SETTLE_LIMIT = Duration.ofSeconds(1);
+
+    /** The running {@link #undoResumes} of each target. */
+    private static final Map<QmpClient, CompletableFuture<Void>> WATCHES = new ConcurrentHashMap<>();
+
+    /** Adds the guard. QEMU activates nodes in order, so the disks' nodes must already exist. */
+    void add() {
+        if (!isPresent()) {
+            qmp.run(
+                    "blockdev-add",
+                    QmpClient.arguments()
+                            .put("driver", "file")
+                            .put("node-name", NODE)
+                            .put("filename", ALWAYS_CACHED)
+                            .put("read-only", true)
+                            .put("locking", "off")
+                            .put("x-check-cache-dropped", true));
+        }
+    }
+
+    void addToTarget() {
+        add();
+        var client = qmp.client();
+        var done = new CompletableFuture<Void>();
+        WATCHES.put(client, done);
+        Thread.ofVirtual()
+                .name("resume-guard")
+                .start(() -> {
+                    try {
+                        undoResumes();
+                    } catch (QmpException e) {
+                        log.debug("Stopped watching the migration target", e);
+                    } finally {
+                        WATCHES.remove(client, done);
+                        done.complete(null);
+                    }
+                });
+    }
+
+    /**
+     * Clears the resume requests that a target saves for the guest's arrival. Since QEMU 10.0, one
+     * that then meets the guard leaves the target unusable.
+     */
+    private void undoResumes() {
+        while (Waiting.millis(POLL_MILLIS)) {
+            boolean isComplete = qmp.migration().equals("completed");
+            if (!qmp.status().equals("inmigrate")) {
+                return;
+            }
+            if (isComplete) {
+                log.warn("Ending a migration target that was resumed in libvirt as its guest arrived");
+            }
+            qmp.run(isComplete ? "quit" : "stop");
+        }
+    }
+
+    /** Lets a guest that has arrived be resumed. May be repeated. */
+    void removeFromTarget() {
+        var watch = WATCHES.get(qmp.client());
+        if (watch != null) {
+            // A late "stop" would pause the guest again.
+            watch.join();
+        }
+        qmp.deleteNodes(List.of(NODE));
+    }
+
+    /** Lets the source be resumed once its migration has ended. May be repeated. */
+    void removeFromSource() {
+        qmp.deleteNodes(List.of(NODE));
+        if (!Waiting.until(SETTLE_LIMIT, this::isFinalized)) {
+            migrateToNowhere();
+        }
+    }
+
+    /**
+     * Frees a source whose migration failed in its last step. If activation fails then, QEMU 11.1
+     * stays in a state that only a completed migration leaves.
+     */
+    private void migrateToNowhere() {
+        log.warn("The migration failed in its last step; QEMU must read the guest's memory once before it can resume");
+        qmp.capabilities(false, "return-path", "pause-before-switchover", "auto-converge", "multifd");
+        var loopback = InetAddress.getLoopbackAddress();
+        try (var sink = new ServerSocket(0, 1, loopback)) {
+            var uri = PairCommand.migrationUri(loopback.getHostAddress(), sink.getLocalPort());
+            qmp.run("migrate", QmpClient.arguments().put("uri", uri));
+            sink.setSoTimeout((int) PairQmp.LIMIT.toMillis());
+            try (var connection = sink.accept()) {
+                connection.setSoTimeout(sink.getSoTimeout());
+                // QEMU closes the connection after it has changed its state.
+                connection.getInputStream().transferTo(OutputStream.nullOutputStream());
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private boolean isFinalized() {
+        return !qmp.status().equals("finish-migrate");
+    }
+
+    private boolean isPresent() {
+        return qmp.nodes().containsKey(NODE);
+    }
+}

@@ -1,0 +1,134 @@
+package dev.belay.qemu.pair;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.model.Epoch;
+import dev.belay.model.Incarnation;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.os.Waiting;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.qmp.QmpListener;
+import dev.belay.qemu.qmp.QmpTap;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Scanner;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Migrates an empty machine on the QEMU of each tested libvirt, and on Belay's newer one. */
+@Tag("libvirt")
+class ResumeGuardTest {
+    private static final Duration LIMIT = Duration.ofSeconds(20);
+    private final List<Process> processes = new ArrayList<>();
+
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    @AfterEach
+    void endProcesses() {
+        processes.forEach(process -> process.destroyForcibly().onExit().join());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"BELAY_LIBVIRT_OLDEST", "BELAY_LIBVIRT", "BELAY_QEMU"})
+    void neitherSideResumesUntilItsGuardIsRemoved(String qemu) throws IOException {
+        var source = start(qemu);
+        var target = start(qemu, "-S", "-incoming", "defer");
+        new ResumeGuard(target).addToTarget();
+        var uri = "unix:" + dir.resolve("migration");
+        target.capabilities(true, "return-path");
+        target.run("migrate-incoming", QmpClient.arguments().put("uri", uri));
+        migrate(source, uri);
+        await().atMost(LIMIT).until(() -> source.status().equals("postmigrate"));
+
+        for (var side : List.of(source, target, source, target)) {
+            assertThatThrownBy(() -> side.run("cont")).hasMessageContaining("page cache still in use");
+            assertThat(side.status()).isNotEqualTo("running");
+        }
+        new ResumeGuard(source).removeFromSource();
+        assertResumes(source);
+        new ResumeGuard(target).removeFromTarget();
+        assertResumes(target);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"BELAY_LIBVIRT_OLDEST", "BELAY_LIBVIRT", "BELAY_QEMU"})
+    void theSourceResumesAfterItsTargetFailsInTheLastStep(String qemu) throws IOException {
+        var source = start(qemu);
+        try (var target = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            migrate(source, "tcp:127.0.0.1:" + target.getLocalPort());
+            try (var connection = target.accept();
+                    var stream = new Scanner(connection.getInputStream(), StandardCharsets.ISO_8859_1)) {
+                connection.setSoTimeout((int) LIMIT.toMillis());
+                // The stream ends with a description of the devices.
+                assertThat(stream.findWithinHorizon("page_size", 0)).isNotNull();
+            }
+        }
+        await().atMost(LIMIT).until(() -> source.migration().equals("failed"));
+
+        new ResumeGuard(source).removeFromSource();
+        assertResumes(source);
+    }
+
+    private static void migrate(PairQmp source, String uri) {
+        new ResumeGuard(source).add();
+        source.capabilities(true, "return-path", "pause-before-switchover");
+        source.run("migrate", QmpClient.arguments().put("uri", uri));
+        await().atMost(LIMIT).until(() -> source.migration().equals("pre-switchover"));
+        assertThatThrownBy(() -> source.run("cont")).hasMessageContaining("not finalized");
+        source.run("migrate-continue", QmpClient.arguments().put("state", "pre-switchover"));
+    }
+
+    private static void assertResumes(PairQmp qmp) {
+        qmp.run("cont");
+        assertThat(qmp.status()).isEqualTo("running");
+    }
+
+    private PairQmp start(String variable, String... options) throws IOException {
+        var location = System.getenv(variable);
+        var libraries = location + "/usr/lib/x86_64-linux-gnu";
+        var socket = dir.resolve("qmp" + processes.size());
+        var command =
+                new ArrayList<>(
+                        variable.equals("BELAY_QEMU")
+                                ? List.of(location)
+                                : List.of(
+                                        "env",
+                                        "QEMU_MODULE_DIR=" + libraries + "/qemu",
+                                        libraries + "/ld-linux-x86-64.so.2",
+                                        "--library-path",
+                                        libraries,
+                                        location + "/usr/bin/qemu-system-x86_64"));
+        command.addAll(List.of("-machine", "none", "-m", "4", "-nodefaults", "-display", "none"));
+        command.addAll(List.of("-qmp", "unix:" + socket + ",server=on,wait=off"));
+        command.addAll(List.of(options));
+        processes.add(new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start());
+        var listener =
+                new QmpListener() {
+                    @Override
+                    public void onEvent(String name, JsonNode data) {}
+
+                    @Override
+                    public void onClose(String why) {}
+                };
+        var client = Waiting.reply(QmpClient.connect(socket, LIMIT, listener, QmpTap.fromEnvironment("guard")));
+        return new PairQmp(
+                new RunRight(new VmName("web"), new Epoch(1), new ServerName("alpha"), new Incarnation(1)),
+                () -> client);
+    }
+}
