@@ -15,7 +15,7 @@ main() {
     staging
     quietly "compiling the watchdog" "$belay_cache/leash.log" \
       gcc -std=gnu17 -O2 -Wall -Wextra -Werror -static -pthread -o "$belay_staging/belay-leash" "$here"/{leash,confine,broker,foreign}.c
-    gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-seek.so" "$here/seek.c"
+    gcc -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o "$belay_staging/belay-seek.so" "$here"/{seek,punch}.c
     chmod 755 "$belay_staging"
     publish "$belay_staging" "$place"
   fi

@@ -1,5 +1,6 @@
 package dev.belay.os;
 
+import java.nio.file.Files;
 import java.io.IOException;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;
@@ -13,6 +14,10 @@ import java.util.BitSet;
 public final class SparseFile {
     private static final int O_CLOEXEC = 0x80000;
     private static final int SEEK_DATA = 3;
+
+    /** ZFS syncs its pool for each search in a file that is being written, so there are few. */
+    private static final long ZFS_STEP = 1L << 30;
+
 
     private static final MethodHandle OPEN =
             KernelCall.of(
@@ -64,9 +69,23 @@ public final class SparseFile {
                 });
     }
 
-    /** The numbers of the chunks that are not all hole. */
+    /** The numbers of the chunks that are not all hole. On ZFS, some holes are included. */
     public static BitSet data(Path file, long chunk) throws IOException {
-        return open(file, 0, (opened, state) -> chunks(file, opened, chunk, state));
+        return data(file, chunk, () -> {});
+    }
+
+    /** Like {@link #data(Path, long)}, and calls {@code searched} after each search. */
+    public static BitSet data(Path file, long chunk, Runnable searched) throws IOException {
+        return open(file, 0, (opened, state) -> chunks(file, opened, chunk, state, searched));
+    }
+
+    public static boolean isOnZfs(Path file) {
+        try {
+            return Files.getFileStore(file).type().equals("zfs");
+        } catch (IOException _) {
+            // Java finds no mount point in a chroot. Any other error shows when the file is used.
+            return false;
+        }
     }
 
     private static <T> T open(Path file, int mode, Work<T> work) throws IOException {
@@ -86,9 +105,11 @@ public final class SparseFile {
         });
     }
 
-    private static BitSet chunks(Path file, int opened, long chunk, MemorySegment state)
+    private static BitSet chunks(Path file, int opened, long chunk, MemorySegment state, Runnable searched)
             throws Throwable {
         var found = new BitSet();
+        long step = isOnZfs(file) ? Math.ceilDiv(ZFS_STEP, chunk) : 1;
+        long count = Math.ceilDiv(Files.size(file), chunk);
         for (long at = 0; ; ) {
             long data = (long) LSEEK.invokeExact(state, opened, at, SEEK_DATA);
             if (data < 0 && KernelCall.error(state) == KernelCall.ENXIO) {
@@ -97,8 +118,11 @@ public final class SparseFile {
             if (data < 0) {
                 throw failed("searched for holes", file, state);
             }
-            found.set(Math.toIntExact(data / chunk));
-            at = (data / chunk + 1) * chunk;
+            long first = data / chunk;
+            long end = first + Math.clamp(count - first, 1, step);
+            found.set(Math.toIntExact(first), Math.toIntExact(end));
+            at = end * chunk;
+            searched.run();
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.qemu.disk;
 
+import dev.belay.os.SparseFile;
 import com.sun.nio.file.ExtendedOpenOption;
 import dev.belay.decision.Past;
 import dev.belay.model.DiskKind;
@@ -183,7 +184,8 @@ public final class DiskFiles {
      */
     public static boolean bypassesCache(Path file) {
         try (var _ = FileChannel.open(file, StandardOpenOption.READ, ExtendedOpenOption.DIRECT)) {
-            return true;
+            // Direct I/O is known to stall guests on ZFS.
+            return !SparseFile.isOnZfs(file);
         } catch (IOException | UnsupportedOperationException e) {
             return false;
         }
