@@ -58,7 +58,11 @@ public record FlushCounter(ReplicaFiles files, Epoch peer) {
         try (var export = NbdClient.open(at.host(), at.disks(), NAME)) {
             export.write(0, ByteBuffer.allocate(SIZE).putLong(peer.value()).putLong(next).array());
             export.flush();
-        } catch (NbdClient.UnknownExport _) {
+        } catch (NbdClient.UnknownExport e) {
+            if (next > 1) {
+                // The stored count would vouch for a copy that was rolled back to it.
+                throw e;
+            }
             // The peer predates the counter, so its disks are compared after a power cut.
             return;
         }
