@@ -224,7 +224,7 @@ final class DiskGraphs implements AutoCloseable {
     double checksumMibPerSecond(boolean fast) throws IOException {
         renewLease();
         long begun = System.nanoTime();
-        LegSums.of(file(), fast ? 2 : 1, (_, _) -> {});
+        LegSums.of(file(), fast ? 2 : 1, (_, _) -> {}).close();
         return SIZE_MIB * 1e9 / (System.nanoTime() - begun);
     }
 

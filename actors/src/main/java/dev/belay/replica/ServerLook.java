@@ -1,5 +1,8 @@
 package dev.belay.replica;
 
+import dev.belay.model.ServerName;
+import dev.belay.decision.status.Concern;
+import dev.belay.decision.cluster.Transfer;
 import dev.belay.cluster.QemuBuilds;
 import dev.belay.decision.Qemu;
 import dev.belay.decision.backup.BackupJob;
@@ -76,6 +79,12 @@ public interface ServerLook {
      * whole, as far as that is known; quick, any thread.
      */
     Map<VmName, Duration> copies();
+
+    /** Returns the progress of the copies that VMs on this server wait for. Quick; any thread. */
+    Map<VmName, Transfer> transfers();
+
+    /** Returns the problems that only this server knows about. Quick; any thread. */
+    List<Concern> concerns(ServerName self);
 
     /**
      * Compares a running VM's disk copies. Ask the mirror or secondary first, which only prepares

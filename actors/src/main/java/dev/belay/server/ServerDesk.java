@@ -1,5 +1,6 @@
 package dev.belay.server;
 
+import dev.belay.decision.cluster.Transfer;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.decision.cluster.Outlook;
@@ -295,6 +296,15 @@ public final class ServerDesk {
     }
 
     public record OutlookTold(Outlook outlook) implements Answer {}
+
+    public record ListTransfers(ActorRef<TransfersListed> replyTo) implements ServerNode.Question {
+        @Override
+        public void answer(Facts facts) {
+            replyTo.tell(new TransfersListed(Map.copyOf(facts.look().transfers())));
+        }
+    }
+
+    public record TransfersListed(Map<VmName, Transfer> transfers) implements Answer {}
 
     private ServerDesk() {}
 

@@ -1,5 +1,7 @@
 package dev.belay.qemu;
 
+import dev.belay.qemu.pair.SyncTicket;
+import dev.belay.decision.cluster.Transfer;
 import dev.belay.decision.CopyStage;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Epoch;
@@ -141,6 +143,17 @@ final class PairRaises {
         return left;
     }
 
+    /** Returns the progress of the running syncs and migrations. Any thread. */
+    Map<VmName, Transfer> transfers() {
+        var transfers = new HashMap<VmName, Transfer>();
+        for (var raise : raises.values()) {
+            if (!raise.done.isDone()) {
+                transfers.put(raise.primary.vm(), raise.pace.transfer());
+            }
+        }
+        return transfers;
+    }
+
     /** Has the raise with this secondary give up soon. Any thread. */
     void abort(RunRight secondary) {
         var raise = raises.get(secondary);
@@ -161,9 +174,9 @@ final class PairRaises {
     }
 
     List<Timing> raise(
-            Raise raise, Replica replica, PairAddress at, BiConsumer<CopyStage, Integer> progress)
+            Raise raise, Replica replica, PairAddress at, SyncTicket ticket, BiConsumer<CopyStage, Integer> progress)
             throws IOException {
-        var news = new RaiseNews(progress, raise.pace);
+        var news = new RaiseNews(progress, raise.pace, ticket);
         var known = undoneFirst(raise);
         if (known != null
                 && known.state().stage() == PairState.Stage.MOVED

@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.qemu.pair.SyncTicket;
 import dev.belay.decision.CopyStage;
 import dev.belay.decision.Past;
 import dev.belay.decision.VmInput.Timing;
@@ -184,8 +185,8 @@ final class QemuPairWork implements PairWork {
         }
         var access = new ReplicaAccess(shared.settings(), replica);
         access.toPeer(at);
-        try {
-            return raises.raise(raise, replica, at, progress);
+        try (var ticket = SyncTicket.of(shared.bulk(), replica.manifest().spec(), at.purpose())) {
+            return raises.raise(raise, replica, at, ticket, progress);
         } finally {
             if (pairs.find(replica.right()).isEmpty()) {
                 access.afterPeerLeft();

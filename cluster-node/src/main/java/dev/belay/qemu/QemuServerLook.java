@@ -1,5 +1,8 @@
 package dev.belay.qemu;
 
+import dev.belay.model.ServerName;
+import dev.belay.decision.status.Concern;
+import dev.belay.decision.cluster.Transfer;
 import dev.belay.backup.LocalBackups;
 import dev.belay.cluster.QemuBuilds;
 import dev.belay.decision.Qemu;
@@ -254,6 +257,18 @@ final class QemuServerLook implements ServerLook {
     @Override
     public Map<VmName, Duration> copies() {
         return raises.left();
+    }
+
+    @Override
+    public Map<VmName, Transfer> transfers() {
+        return raises.transfers();
+    }
+
+    @Override
+    public List<Concern> concerns(ServerName self) {
+        var concerns = new ArrayList<>(verifications.concerns());
+        load.lowDiskSpace(self).ifPresent(concerns::add);
+        return concerns;
     }
 
     @Override

@@ -259,7 +259,7 @@ final class ReplicaStart {
         checkAborted.run();
         var its = new PairQmp(replica.right(), () -> qmp);
         var at = new ColoSecondary(settings, replica).listen(its);
-        offerResync(its);
+        offerResync(its, PairPurpose.LOCKSTEP);
         waits(primary, at);
     }
 
@@ -272,7 +272,7 @@ final class ReplicaStart {
         access.toDisks(DiskFiles.shared(spec));
         var qmp = startTarget(disks.sizes(spec));
         checkAborted.run();
-        offerResync(storageQmp());
+        offerResync(storageQmp(), PairPurpose.MIGRATION);
         waits(
                 primary,
                 new MigrationTarget(settings, replica, new PairQmp(replica.right(), () -> qmp))
@@ -324,7 +324,7 @@ final class ReplicaStart {
                 (all, epoch) -> base = disks.prepareMirror(all, epoch, past),
                 spec.mirroredDisks());
         checkAborted.run();
-        offerResync(storageQmp());
+        offerResync(storageQmp(), PairPurpose.MIRROR);
         replica.leashes().extend(lease.getAsLong());
         var at =
                 PairAddress.ofMirror(settings.nbdAddress(), replica.manifest().nbdPort())
@@ -344,9 +344,9 @@ final class ReplicaStart {
     }
 
     /** Exports what the primary needs to copy only the differences. */
-    private void offerResync(PairQmp server) throws IOException {
+    private void offerResync(PairQmp server, PairPurpose purpose) throws IOException {
         FlushCounter.export(settings, replica, server, clusterVersion);
-        OfferedSums.offer(settings, replica, server);
+        OfferedSums.offer(settings, replica, server, purpose);
     }
 
     /**

@@ -1,5 +1,7 @@
 package dev.belay.qemu;
 
+import dev.belay.decision.status.Concern;
+import java.util.List;
 import dev.belay.input.StepNews;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
@@ -62,6 +64,26 @@ final class Verifications {
         return job;
     }
 
+    /** Returns a problem for each VM on this server whose copies are known to differ. */
+    List<Concern> concerns() {
+        return shared.replicas().all().stream()
+                .flatMap(replica -> pairs.find(replica.right()).stream())
+                .filter(DiskVerification::hasDifferences)
+                .map(half -> copiesDiffer(half.replica().right(), half.state().partner()))
+                .toList();
+    }
+
+    private static Concern copiesDiffer(RunRight primary, RunRight peer) {
+        return Concern.notice(
+                "copies/" + primary.vm(),
+                Concern.Kind.COMPONENT,
+                "The disk copies of %s differ".formatted(primary.vm()),
+                "After a failover to %s, the guest would find different data."
+                        .formatted(peer.server()),
+                "To repair from the copy on %s, run: belay vm verify %s"
+                        .formatted(primary.server(), primary.vm()));
+    }
+
     private final class Job implements GuestLine {
         private final StepNews news = new StepNews();
         private volatile boolean canceled;
@@ -84,7 +106,7 @@ final class Verifications {
         private Map<String, Object> verify(PairHalf half, boolean repair) throws IOException {
             var right = half.replica().right();
             var verification = new DiskVerification(shared.settings(), half, () -> canceled);
-            var bytes = verification.compare(news::percent);
+            var bytes = verification.compare(shared.bulk(), news);
             boolean differs = bytes.values().stream().anyMatch(count -> count > 0);
             if (differs) {
                 log.warn("The disk copies of {} differ. Bytes per disk: {}", right.vm(), bytes);
@@ -98,6 +120,8 @@ final class Verifications {
                                 "warning",
                                 "the copies differ; the VM is unprotected until the resync completes"));
                 news.percent(95);
+            } else if (differs) {
+                shared.work().aloneStep(right.vm(), verification::recordDifferences);
             }
             return Map.of(
                     "done",

@@ -1928,6 +1928,7 @@ components:
         secondary: {type: string, nullable: true, description: 'The server that runs the lockstep secondary or holds the disk mirror, or is syncing to do so'}
         movingTo: {type: string, nullable: true, description: 'The target of a requested live migration, or null'}
         progress: {allOf: [{$ref: '#/components/schemas/Progress'}], description: 'Sync progress, in state Raising'}
+        transfer: {allOf: [{$ref: '#/components/schemas/Transfer'}], description: 'The copy that a starting, syncing or migrating VM waits for'}
         turn: {type: integer, format: int32, nullable: true, description: 'Position in the server''s start queue, counted from 1, while the VM is queued in state Starting'}
         lockstep: {allOf: [{$ref: '#/components/schemas/Lockstep'}], description: 'Checkpoint statistics, in state Lockstep. Not included in lists'}
         epoch: {type: integer, format: int64, description: Increases by one each time the right to run the VM is reassigned}
@@ -1990,6 +1991,14 @@ components:
         dns: {type: array, items: {type: string}}
         networkConfig: {type: string}
         refreshNetwork: {type: boolean}
+    Transfer:
+      type: object
+      nullable: true
+      required: [bytes, totalBytes, waitingFor]
+      properties:
+        bytes: {type: integer, format: int64, description: 'Each step, such as hashing a disk or copying the memory, counts from zero'}
+        totalBytes: {type: integer, format: int64, description: 0 while it is unknown}
+        waitingFor: {type: string, nullable: true, description: 'The jobs behind which the copy is queued, or null'}
     Progress:
       type: object
       nullable: true

@@ -1,5 +1,6 @@
 package dev.belay.http;
 
+import dev.belay.decision.cluster.Transfer;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
@@ -176,6 +177,7 @@ public final class FakeAdmin
     public volatile String betaState = "absent";
 
     public volatile Outlook outlook = Outlook.NONE;
+    public volatile Map<VmName, Transfer> vmTransfers = Map.of();
 
     /** What every guest wrote. */
     public volatile Optional<String> console = Optional.empty();
@@ -899,6 +901,7 @@ public final class FakeAdmin
                             new ServerDesk.LoadTold(load.of(vm, day));
                     case ServerDesk.AskStorage _ when answersAboutStorage -> storage;
                     case ServerDesk.AskClock _ -> new ServerDesk.ClockTold(clockLag);
+                    case ServerDesk.ListTransfers _ -> new ServerDesk.TransfersListed(vmTransfers);
                     case ServerDesk.AskOutlook _ -> new ServerDesk.OutlookTold(outlook);
                     case ServerDesk.ReadConsole _ when isAlpha ->
                             new ServerDesk.ConsoleRead(

@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import java.nio.file.StandardOpenOption;
 import static dev.belay.qemu.QemuLab.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -211,6 +212,7 @@ class RealDataPathTest {
             copy.write(1);
             assertThat(result(verify(2, false))).contains("\"data\":512", "\"repaired\":false");
             assertThat(lab.a.events).noneMatch(ReplicaEvent.PartnerLost.class::isInstance);
+            assertThat(concerns()).contains("The disk copies of web differ");
 
             var repair = verify(2, true);
             RealPairTest.await(lab.a, ReplicaEvent.PartnerLost.class);
@@ -222,7 +224,25 @@ class RealDataPathTest {
             copy.seek(20 * MIB + 7);
             assertThat(copy.read()).isZero();
         }
+        assertThat(concerns()).doesNotContain("differ");
         assertThat(result(verify(3, true))).contains("\"data\":0");
+    }
+
+    private String concerns() {
+        return lab.a.hypervisor().look().concerns(lab.right(1).server()).toString();
+    }
+
+    @Test
+    void differencesThatWereOnlyReportedAreCopiedByTheNextSync() throws Exception {
+        paired(PairLab.disk("data"), PairPurpose.MIRROR);
+        var mirror = PairLab.file(lab.b, "data.raw");
+        Files.write(mirror, new byte[] {1}, StandardOpenOption.SYNC);
+        assertThat(result(verify(2, false))).contains("\"data\":512");
+
+        get(lab.a.hypervisor().pairs().goSolo(lab.right(1), lab.right(2)));
+
+        assertThat(lab.pair(lab.a, 1, lab.b, 3)).contains("KiB that had changed");
+        assertThat(Files.mismatch(mirror, PairLab.file(lab.a, "data.raw"))).isNegative();
     }
 
     @Test

@@ -211,12 +211,28 @@ class RealPowerCutTest {
         lab.withDataDisk(PairLab.disk("data").withSizeMiB(DATA_MIB), PairPurpose.MIRROR);
         lab.start(primary, own);
         lab.pair(primary, own, peer(), other);
+        removeFlushCounter();
+        lab.startWriters(DATA_MIB * 256 / 8);
+        awaitEmptyBitmaps();
+    }
+
+    @Test
+    void writesStayTrackedAfterTheFlushCounterDisappears() throws Exception {
+        begin(PairPurpose.MIRROR, false);
+        awaitEmptyBitmaps();
+        removeFlushCounter();
+
+        lab.inGuest("dd if=/dev/urandom of=/dev/vdb bs=4k count=1 oflag=direct");
+
+        await().during(Duration.ofSeconds(2))
+                .until(() -> !lab.qmp(primary, own).dirtyBytes(quorum()).containsValue(0L));
+    }
+
+    private void removeFlushCounter() {
         lab.disks(peer(), other)
                 .run(
                         "block-export-del",
                         QmpClient.arguments().put("id", "flushes").put("mode", "hard"));
-        lab.startWriters(DATA_MIB * 256 / 8);
-        awaitEmptyBitmaps();
     }
 
     private void awaitEmptyBitmaps() {

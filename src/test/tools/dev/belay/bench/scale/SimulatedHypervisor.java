@@ -1,5 +1,7 @@
 package dev.belay.bench.scale;
 
+import dev.belay.decision.status.Concern;
+import dev.belay.decision.cluster.Transfer;
 import dev.belay.backup.LocalBackups;
 import dev.belay.cluster.QemuBuilds;
 import dev.belay.decision.Past;
@@ -130,6 +132,16 @@ final class SimulatedHypervisor implements Replicas, ServerLook {
     @Override
     public Optional<Duration> clockLag(VmName vm) {
         return Optional.empty();
+    }
+
+    @Override
+    public Map<VmName, Transfer> transfers() {
+        return Map.of();
+    }
+
+    @Override
+    public List<Concern> concerns(ServerName self) {
+        return List.of();
     }
 
     @Override

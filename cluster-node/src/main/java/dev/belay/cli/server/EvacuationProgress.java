@@ -1,5 +1,6 @@
 package dev.belay.cli.server;
 
+import dev.belay.cli.common.WaitLimit;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient.Answer;
 import dev.belay.cli.client.ApiPaths;
@@ -22,8 +23,9 @@ import java.util.StringJoiner;
  * @param restart whether it was also ordered that VMs be restarted
  */
 public record EvacuationProgress(
-        Session session, String path, String name, boolean restart, Duration patience) {
+        Session session, String path, String name, boolean restart, WaitLimit limit) {
     private static final Duration PAUSE = Duration.ofMillis(250);
+    private static final Duration BYTES_INTERVAL = Duration.ofSeconds(10);
     public static final Set<String> AWAY = Set.of("unreachable", "fencing", "fenced", "frozen");
 
     /** A VM that has left finds out within this time whether a second server takes it. */
@@ -44,6 +46,8 @@ public record EvacuationProgress(
         var seen = new HashSet<String>();
         var awaited = new HashSet<List<String>>();
         boolean begun = false;
+        boolean isCopying = false;
+        var reported = Duration.ZERO;
         while (true) {
             var answer = session.client().get(path);
             var maintenance = answer.body().path("maintenance");
@@ -74,14 +78,31 @@ public record EvacuationProgress(
                                     .formatted(String.join(", ", away)));
                 }
             }
-            if (elapsed.compareTo(patience) >= 0) {
+            if (elapsed.minus(reported).compareTo(BYTES_INTERVAL) >= 0) {
+                reported = elapsed;
+                isCopying = reportTransfers(told.keySet(), elapsed);
+            }
+            if (limit.isExceeded(elapsed, isCopying)) {
                 throw held(
                         "Server '%s' is still not evacuated after %d s"
-                                .formatted(name, patience.toSeconds()),
+                                .formatted(name, limit.seconds()),
                         told);
             }
             Thread.sleep(PAUSE);
         }
+    }
+
+    /** Returns whether any of these VMs is being copied, or is queued for that. */
+    private boolean reportTransfers(Set<String> vms, Duration elapsed) throws InterruptedException {
+        boolean found = false;
+        for (var vm : session.client().get("/vms").body()) {
+            var vmName = vm.path("name").asText();
+            if (vms.contains(vmName) && vm.hasNonNull("transfer")) {
+                session.report(elapsed, vmName + ": " + vm.path("explanation").asText());
+                found = true;
+            }
+        }
+        return found;
     }
 
     /** Other servers that ran before and do not now. */

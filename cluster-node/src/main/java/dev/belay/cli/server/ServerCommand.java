@@ -1,5 +1,7 @@
 package dev.belay.cli.server;
 
+import org.jspecify.annotations.Nullable;
+import dev.belay.cli.common.WaitLimit;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
@@ -223,15 +225,14 @@ public final class ServerCommand extends ApiCommand {
             @Option(
                             names = "--timeout",
                             paramLabel = "<seconds>",
-                            defaultValue = "600",
                             converter = Durations.Seconds.class,
-                            description = "Maximum time to wait. Default: ${DEFAULT-VALUE}")
-                    int timeout) {
+                            description = "Maximum time to wait. Default: 600, extended to cover copying disks or memory")
+                    @Nullable Integer timeout) {
         return target.run(session -> {
             var path = ApiPaths.server(name);
             var query = restart ? "?restartVms=true" : "";
             var answer = session.client().change("POST", path + "/maintenance" + query);
-            var limit = Duration.ofSeconds(timeout);
+            var limit = new WaitLimit(timeout, 600);
             var progress = new EvacuationProgress(session, path, name, restart, limit);
             tell(session, noWait ? answer : progress.untilEmpty());
         });

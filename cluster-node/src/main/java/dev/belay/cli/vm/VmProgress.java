@@ -1,5 +1,6 @@
 package dev.belay.cli.vm;
 
+import dev.belay.cli.common.WaitLimit;
 import dev.belay.cli.client.ApiClient.Answer;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
@@ -11,7 +12,7 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /** Watches a VM until it is in a wished state, and tells each change on stderr. */
-record VmProgress(Session session, String name, Duration patience) {
+record VmProgress(Session session, String name, WaitLimit limit) {
     private static final Duration PAUSE = Duration.ofMillis(250);
     private static final Duration SIGN_OF_LIFE = Duration.ofSeconds(10);
 
@@ -32,15 +33,18 @@ record VmProgress(Session session, String name, Duration patience) {
                 return answer;
             }
             var elapsed = Duration.ofNanos(System.nanoTime() - start);
-            boolean isNews = !explanation.equals(told);
+            boolean isCopying = answer.body().hasNonNull("transfer");
+            // The figures of a copy change with every poll.
+            var wording = isCopying ? explanation.replaceAll("[0-9.]+", "") : explanation;
+            boolean isNews = !wording.equals(told);
             if (isNews || elapsed.minus(toldAt).compareTo(SIGN_OF_LIFE) >= 0) {
-                told = explanation;
+                told = wording;
                 toldAt = elapsed;
-                var detail = isNews ? ". " + explanation : ", still waiting";
+                var detail = isNews || isCopying ? ". " + explanation : ", still waiting";
                 session.report(elapsed, name + ": " + now + detail);
             }
-            if (elapsed.compareTo(patience) >= 0) {
-                long seconds = patience.toSeconds();
+            if (limit.isExceeded(elapsed, isCopying)) {
+                long seconds = limit.seconds();
                 throw new CliException(
                         "VM '%s' did not reach state %s within %d s. Its state is %s: %s"
                                 .formatted(name, wished(states), seconds, now, explanation),

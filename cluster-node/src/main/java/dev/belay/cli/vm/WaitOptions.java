@@ -1,5 +1,6 @@
 package dev.belay.cli.vm;
 
+import dev.belay.cli.common.WaitLimit;
 import dev.belay.cli.client.ApiClient.Answer;
 import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Session;
@@ -25,8 +26,10 @@ final class WaitOptions {
             description =
                     "Maximum time to wait. Default: "
                             + USUAL
-                            + ", extended to cover the guest's shutdown timeout when stopping")
+                            + ", extended to cover copying disks or memory, and the guest's shutdown timeout")
     @Nullable Integer seconds;
+
+    private int defaultSeconds = USUAL;
 
     /**
      * Waits until the VM is stopped. If the user set no limit, that is as long as the guest may
@@ -38,9 +41,7 @@ final class WaitOptions {
 
     Answer afterShutdown(Set<String> states, Session session, String name, Answer answer)
             throws InterruptedException {
-        if (seconds == null) {
-            seconds = Math.max(USUAL, answer.body().path("shutdownSeconds").asInt() + 30);
-        }
+        defaultSeconds = Math.max(USUAL, answer.body().path("shutdownSeconds").asInt() + 30);
         return until(states, session, name, answer);
     }
 
@@ -56,7 +57,7 @@ final class WaitOptions {
                 ? new VmProgress(
                                 session,
                                 name,
-                                Duration.ofSeconds(seconds == null ? USUAL : seconds))
+                                new WaitLimit(seconds, defaultSeconds))
                         .until(states, also)
                 : answer;
     }

@@ -74,14 +74,7 @@ public final class AlertFeature {
                                 Stream.concat(
                                                 Stream.concat(
                                                         alerts.problems().stream(),
-                                                        node
-                                                                .hypervisor()
-                                                                .flatMap(server ->
-                                                                        server.load()
-                                                                                .lowDiskSpace(
-                                                                                        self
-                                                                                                .name()))
-                                                                .stream()),
+                                                        node.hypervisor().stream().flatMap(server -> server.concerns(self.name()).stream())),
                                                 validity
                                                         .flatMap(period ->
                                                                 period.ofCertificate(

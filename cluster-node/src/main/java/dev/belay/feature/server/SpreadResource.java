@@ -35,7 +35,7 @@ record SpreadResource(ApiContext api) implements Resource {
     private static final Duration POLL = Duration.ofMillis(250);
     private static final Duration TO_BEGIN = Duration.ofSeconds(30);
 
-    /** A large disk takes hours to resync. */
+    /** Time spent copying does not count: a copy fails by itself if it makes no progress. */
     private static final Duration TO_FINISH = Duration.ofHours(12);
 
     private record Step(String vm, String to) {}
@@ -118,9 +118,8 @@ record SpreadResource(ApiContext api) implements Resource {
                 instanceof Reply.Refused<VmState>(_, var why)) {
             throw stopped(name, why);
         }
-        long began = System.nanoTime();
+        var waited = Duration.ZERO;
         while (true) {
-            var waited = Duration.ofNanos(System.nanoTime() - began);
             var view = api.reader().view();
             var vm =
                     api.reader().vms().stream()
@@ -142,6 +141,9 @@ record SpreadResource(ApiContext api) implements Resource {
                 throw stopped(name, Explanation.of(vm, view));
             }
             Thread.sleep(POLL);
+            if (!(vm instanceof VmState.Copying)) {
+                waited = waited.plus(POLL);
+            }
         }
     }
 

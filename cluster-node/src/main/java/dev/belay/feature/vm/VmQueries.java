@@ -1,5 +1,7 @@
 package dev.belay.feature.vm;
 
+import java.util.Set;
+import dev.belay.decision.cluster.Transfer;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
 import dev.belay.decision.cluster.Outlook;
@@ -33,6 +35,8 @@ import java.util.stream.Collectors;
 public record VmQueries(ClusterReader reader, ServerQueries servers) {
     /** The first cluster version whose servers report guest clocks and open streams to guests. */
     private static final int GUEST_ACCESS_SINCE = 2;
+
+    private static final int TRANSFERS_SINCE = 4;
 
     /** Figures only add to an answer, so it does not wait long for them. */
     private static final Duration FIGURES_TIMEOUT = Duration.ofMillis(500);
@@ -112,18 +116,32 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
 
     /** Returns the servers' estimates for those of the VMs that are starting or syncing. */
     CompletionStage<Outlook> outlook(Collection<Present> vms) {
-        var busy =
-                vms.stream()
-                        .filter(vm ->
-                                vm instanceof VmState.Starting || vm instanceof VmState.Copying)
-                        .flatMap(vm -> Rights.right(vm).stream())
-                        .map(RunRight::server)
-                        .collect(Collectors.toSet());
-        return servers.askEach(busy, ServerDesk.AskOutlook::new, FIGURES_TIMEOUT)
+        return servers.askEach(busyServers(vms), ServerDesk.AskOutlook::new, FIGURES_TIMEOUT)
                 .thenApply(answers ->
                         answers.values().stream()
                                 .map(ServerDesk.OutlookTold::outlook)
                                 .reduce(Outlook.NONE, Outlook::and));
+    }
+
+    /** Returns the progress in bytes of those of the VMs that are starting or syncing. */
+    CompletionStage<Map<VmName, Transfer>> transfers(Collection<Present> vms) {
+        if (reader.versionRefusal(TRANSFERS_SINCE).isPresent()) {
+            return CompletableFuture.completedFuture(Map.of());
+        }
+        return servers.askEach(busyServers(vms), ServerDesk.ListTransfers::new, FIGURES_TIMEOUT)
+                .thenApply(answers -> {
+                    var all = new HashMap<VmName, Transfer>();
+                    answers.values().forEach(answer -> all.putAll(answer.transfers()));
+                    return all;
+                });
+    }
+
+    private static Set<ServerName> busyServers(Collection<Present> vms) {
+        return vms.stream()
+                .filter(vm -> vm instanceof VmState.Starting || vm instanceof VmState.Copying)
+                .flatMap(vm -> Rights.right(vm).stream())
+                .map(RunRight::server)
+                .collect(Collectors.toSet());
     }
 
     /** Reads the console from the server that runs the VM, or else from the last that did. */

@@ -125,11 +125,11 @@ public final class VmResource {
                         .filter(vm -> caller.mayAskFor(vm.vm().spec().name()))
                         .toList();
         return queries.outlook(vms)
-                .thenApply(outlook -> {
+                .thenCombine(queries.transfers(vms), (outlook, transfers) -> {
                     var view = reader.view().with(outlook);
                     return Answers.json(
                             200,
-                            vms.stream().map(vm -> VmView.of(vm, view)).toList(),
+                            vms.stream().map(vm -> VmView.of(vm, view).withTransferFrom(transfers)).toList(),
                             Answers.current(reader.isCurrent()));
                 });
     }
@@ -154,6 +154,7 @@ public final class VmResource {
                                         reader.view().with(outlook),
                                         figures,
                                         Optional.of(current)))
+                .thenCombine(queries.transfers(List.of(vm)), VmView::withTransferFrom)
                 .thenCombine(
                         queries.clockLag(vm),
                         (view, lag) -> lag.map(view::withClockLag).orElse(view));

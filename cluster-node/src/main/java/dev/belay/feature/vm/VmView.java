@@ -1,5 +1,7 @@
 package dev.belay.feature.vm;
 
+import java.util.Map;
+import dev.belay.decision.cluster.Transfer;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import dev.belay.decision.CopyStage;
@@ -63,6 +65,7 @@ public record VmView(
         Optional<ServerName> secondary,
         Optional<ServerName> movingTo,
         Optional<Progress> progress,
+        Optional<Transfer> transfer,
         Optional<Integer> turn,
         Optional<LockstepFigures> lockstep,
         long epoch,
@@ -115,6 +118,7 @@ public record VmView(
                 Rights.secondary(state).map(RunRight::server),
                 vm.place(),
                 progress(state, view),
+                Optional.empty(),
                 Optional.ofNullable(view.outlook().turns().get(spec.name()))
                         .filter(_ -> state instanceof Starting),
                 lockstep,
@@ -128,6 +132,13 @@ public record VmView(
                 vm.deleting(),
                 Optional.of(spec),
                 List.of());
+    }
+
+    /** Adds the copy that the VM waits for, if it is among these. */
+    VmView withTransferFrom(Map<VmName, Transfer> transfers) {
+        var own = Optional.ofNullable(transfers.get(name));
+        return withTransfer(own)
+                .withExplanation(explanation + own.map(Transfer::sentence).orElse(""));
     }
 
     /** Adds to the explanation that the guest agent has let the clock lose so much. */
@@ -144,6 +155,7 @@ public record VmView(
                 Optional.empty(),
                 Explanation.name(state),
                 Explanation.protection(state, view),
+                Optional.empty(),
                 Optional.empty(),
                 Optional.empty(),
                 Optional.empty(),

@@ -27,6 +27,8 @@ public final class BulkQueue {
 
     /** What depends on a job, the most urgent first. */
     public enum Urgency {
+        /** The VM's server may be shutting down. */
+        MIGRATION,
         /** A VM cannot start until the job is done. */
         START,
         /** A VM has only one disk copy until the job is done. */

@@ -1,5 +1,10 @@
 package dev.belay.qemu.disk;
 
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.TimeUnit;
+import dev.belay.os.Waiting;
+import java.util.BitSet;
 import com.sun.nio.file.ExtendedOpenOption;
 import dev.belay.os.Failures;
 import dev.belay.os.SparseFile;
@@ -23,9 +28,9 @@ import java.util.concurrent.Future;
 
 /**
  * A hash of each chunk of a raw disk. Two servers that have the same one have the same bytes there,
- * and need not send them to know.
+ * and need not send them to know. The hashes take up to 4 MiB, so they are kept outside the heap.
  */
-public final class LegSums {
+public final class LegSums implements AutoCloseable {
     public static final int LENGTH = 16;
 
     private static final long SMALLEST_CHUNK = 256 * 1024;
@@ -45,6 +50,12 @@ public final class LegSums {
             Executors.newFixedThreadPool(
                     READERS, Thread.ofPlatform().daemon().name("checksum-", 0).factory());
 
+    /** A chunk of a large disk may take long, especially behind those of other disks. */
+    private static final AtomicLong ACTIVITY = new AtomicLong();
+
+    private static final long REPORT_MILLIS = 100;
+    private static final int COMPARED_AT_ONCE = 16 * 1024;
+
     /** Told often, and may fail to end it. */
     public interface Progress {
         /**
@@ -60,21 +71,23 @@ public final class LegSums {
         }
     }
 
-    private final long size;
-    private final byte[] sums;
+    /** Reads part of another server's hashes. */
+    public interface Source {
+        byte[] read(int offset, int length) throws IOException;
+    }
 
-    /**
-     * @param size of the disk in bytes
-     * @param sums as of {@link #bytes}
-     */
-    public LegSums(long size, byte[] sums) {
-        if (sums.length != length(size)) {
-            throw new IllegalArgumentException(
-                    "Expected %d bytes of hashes for a disk of %d bytes, but got %d"
-                            .formatted(length(size), size, sums.length));
-        }
+    private final long size;
+    private final Arena arena = Arena.ofConfined();
+    private final ByteBuffer sums;
+
+    private LegSums(long size) {
         this.size = size;
-        this.sums = sums.clone();
+        this.sums = arena.allocate(length(size)).asByteBuffer();
+    }
+
+    /** Returns a number that grows while this server hashes any disk. */
+    public static long activity() {
+        return ACTIVITY.get();
     }
 
     /** Whether there is anything to be compared. */
@@ -115,17 +128,27 @@ public final class LegSums {
      */
     public static LegSums of(Path leg, long key, Progress told, boolean isReplaceable)
             throws IOException {
-        long size = Files.size(leg);
+        var sums = new LegSums(Files.size(leg));
+        try {
+            sums.fill(leg, key, told, isReplaceable);
+            return sums;
+        } catch (IOException | RuntimeException e) {
+            sums.close();
+            throw e;
+        }
+    }
+
+    private void fill(Path leg, long key, Progress told, boolean isReplaceable) throws IOException {
         long chunk = chunk(size);
-        var data = SparseFile.data(leg, chunk);
-        var sums = ByteBuffer.allocate(length(size));
+        var search = POOL.submit(() -> SparseFile.data(leg, chunk, ACTIVITY::incrementAndGet));
+        var data = await(search, () -> told.at(0, 0));
         var zeros = zeros(chunk, key);
         for (int k = data.nextClearBit(0); k * chunk < size; k = data.nextClearBit(k + 1)) {
             long rest = size - k * chunk;
             sums.put(k * LENGTH, rest < chunk ? zeros(rest, key) : zeros);
         }
         long total = data.cardinality() * chunk;
-        long done = 0;
+        long hashed = 0;
         try (var file = FileChannel.open(leg, options(leg))) {
             var ahead = new ArrayDeque<Future<byte[]>>();
             var unread = data.stream().iterator();
@@ -140,24 +163,36 @@ public final class LegSums {
                                             new Range(from, Math.min(chunk, size - from)),
                                             key)));
                 }
+                long done = hashed;
+                var next = ahead.remove();
                 try {
-                    sums.put(k * LENGTH, ahead.remove().get());
-                } catch (ExecutionException e) {
-                    if (!isReplaceable) {
+                    sums.put(k * LENGTH, await(next, () -> told.at(done, total)));
+                } catch (IOException e) {
+                    if (!isReplaceable || next.state() != Future.State.FAILED) {
                         throw new IOException(
-                                "cannot read %s: %s"
-                                        .formatted(leg, Failures.unwrap(e).getMessage()),
-                                e);
+                                "cannot read %s: %s".formatted(leg, e.getMessage()), e);
                     }
                 }
-                done += chunk;
-                told.at(done, total);
+                hashed += chunk;
+                told.at(hashed, total);
             }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new IOException("interrupted", e);
         }
-        return new LegSums(size, sums.array());
+    }
+
+    /** Keeps reporting, so that the caller can cancel the work or notice that it has stalled. */
+    private static <T> T await(Future<T> result, Waiting.Step report) throws IOException {
+        while (true) {
+            try {
+                return result.get(REPORT_MILLIS, TimeUnit.MILLISECONDS);
+            } catch (TimeoutException _) {
+                report.take();
+            } catch (ExecutionException e) {
+                throw new IOException(Failures.unwrap(e).getMessage(), e);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new IOException("interrupted", e);
+            }
+        }
     }
 
     private static Set<OpenOption> options(Path leg) {
@@ -188,6 +223,7 @@ public final class LegSums {
             buffer.flip();
             buffer.limit((int) Math.min(buffer.limit(), range.end() - at));
             at += buffer.limit();
+            ACTIVITY.incrementAndGet();
             hash.update(buffer);
         }
         return hash.result();
@@ -195,63 +231,42 @@ public final class LegSums {
 
     private static byte[] zeros(long length, long key) {
         var hash = ChunkHash.begin(key);
-        var some = new byte[(int) Math.min(length, BUFFER)];
-        for (long left = length; left > 0; left -= BUFFER) {
-            hash.update(ByteBuffer.wrap(some, 0, (int) Math.min(left, BUFFER)));
+        try (var arena = Arena.ofConfined()) {
+            var some = arena.allocate(Math.min(length, BUFFER)).asByteBuffer();
+            for (long left = length; left > 0; left -= BUFFER) {
+                hash.update(some.slice(0, (int) Math.min(left, BUFFER)));
+            }
         }
         return hash.result();
     }
 
     /** One after the other. */
-    public byte[] bytes() {
-        return sums.clone();
+    public ByteBuffer bytes() {
+        return sums.asReadOnlyBuffer();
     }
 
     public long size() {
         return size;
     }
 
-    /**
-     * Where two copies of a disk may differ; nowhere else do they.
-     *
-     * @param most ranges; beyond that, some of what is the same between them is in them, too
-     */
-    public List<Range> differing(LegSums other, int most) {
-        if (other.size != size) {
-            throw new IllegalArgumentException(
-                    "Disk sizes differ: %d and %d bytes".formatted(size, other.size));
-        }
-        var found = new ArrayList<Range>();
-        long chunk = chunk(size);
-        for (int at = 0; at < sums.length; at += LENGTH) {
-            if (!Arrays.equals(sums, at, at + LENGTH, other.sums, at, at + LENGTH)) {
-                long from = at / LENGTH * chunk;
-                found.add(new Range(from, Math.min(chunk, size - from)));
+    /** Returns where another copy of the same size may differ; nowhere else does it. */
+    public ChunkSet differing(Source other) throws IOException {
+        var found = new BitSet();
+        for (int offset = 0; offset < sums.capacity(); offset += COMPARED_AT_ONCE) {
+            var own = new byte[Math.min(COMPARED_AT_ONCE, sums.capacity() - offset)];
+            sums.get(offset, own);
+            var theirs = other.read(offset, own.length);
+            for (int at = 0; at < own.length; at += LENGTH) {
+                if (!Arrays.equals(own, at, at + LENGTH, theirs, at, at + LENGTH)) {
+                    found.set((offset + at) / LENGTH);
+                }
             }
         }
-        return atMost(most, found);
+        return new ChunkSet(size, found);
     }
 
-    /** Merges sorted ranges, the closest first, until so many are left. */
-    public static List<Range> atMost(int most, List<Range> sorted) {
-        var ranges = joined(sorted, 0);
-        for (long gap = SMALLEST_CHUNK; ranges.size() > most; gap *= 2) {
-            ranges = joined(ranges, gap);
-        }
-        return ranges;
-    }
-
-    /** Those that are no farther from each other are one. */
-    private static List<Range> joined(List<Range> ranges, long gap) {
-        var joined = new ArrayList<Range>();
-        for (var range : ranges) {
-            if (!joined.isEmpty() && range.from() - joined.getLast().end() <= gap) {
-                long from = joined.removeLast().from();
-                joined.add(new Range(from, range.end() - from));
-            } else {
-                joined.add(range);
-            }
-        }
-        return joined;
+    @Override
+    public void close() {
+        arena.close();
     }
 }

@@ -1,5 +1,7 @@
 package dev.belay.qemu.pair;
 
+import java.util.function.Consumer;
+import dev.belay.decision.cluster.Transfer;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -17,6 +19,17 @@ public final class CopyPace {
 
     private final Deque<Seen> seen = new ArrayDeque<>();
     private volatile Optional<Duration> left = Optional.empty();
+    private volatile Transfer transfer = Transfer.of(0, 0);
+
+    private final Consumer<Transfer> listener;
+
+    public CopyPace() {
+        this(_ -> {});
+    }
+
+    CopyPace(Consumer<Transfer> listener) {
+        this.listener = listener;
+    }
 
     /**
      * @param done bytes, of this part of it
@@ -24,6 +37,7 @@ public final class CopyPace {
      * @param now on a clock that never jumps
      */
     synchronized void copied(long done, long remaining, Duration now) {
+        report(Transfer.of(done, done + remaining));
         if (!seen.isEmpty() && done < seen.getLast().done()) {
             // The next part: as fast as the one before until that is known.
             seen.clear();
@@ -48,6 +62,19 @@ public final class CopyPace {
                                                             / copied
                                                             * took.toMillis())));
         }
+    }
+
+    void waitsFor(String jobs) {
+        report(Transfer.queued(jobs));
+    }
+
+    private void report(Transfer now) {
+        transfer = now;
+        listener.accept(now);
+    }
+
+    public Transfer transfer() {
+        return transfer;
     }
 
     /** Empty: not known yet, or it stands still. */

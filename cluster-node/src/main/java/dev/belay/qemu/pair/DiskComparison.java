@@ -1,5 +1,6 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.qemu.disk.ChunkSet;
 import dev.belay.model.DiskKind;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
@@ -73,7 +74,7 @@ final class DiskComparison {
             disks.forEach(k -> qmp.addBitmap(leg(k), bitmap));
             // Copying what differs is the other half.
             sums.differences(told, 50, checkAborted)
-                    .forEach((k, ranges) -> mark(k, leg(k), ranges, checkAborted));
+                    .forEach((k, chunks) -> mark(k, leg(k), chunks, checkAborted));
             return true;
         } catch (IOException | RuntimeException e) {
             checkAborted.run();
@@ -96,7 +97,7 @@ final class DiskComparison {
     /**
      * Sets bits in a node's {@link PairCommand#differs}. QMP cannot, but writes to a null disk can.
      */
-    void mark(int k, String node, List<Range> ranges, Runnable checkAborted) {
+    void mark(int k, String node, ChunkSet chunks, Runnable checkAborted) {
         var scratch = PairCommand.scratch(k, secondary);
         qmp.run(
                 "blockdev-add",
@@ -107,7 +108,7 @@ final class DiskComparison {
         try {
             qmp.addBitmap(scratch, bitmap);
             long bytes = 0;
-            for (var range : LegSums.atMost(MOST_RANGES, ranges)) {
+            for (var range : chunks.ranges(MOST_RANGES)) {
                 for (long done = 0; done < range.length(); done += LARGEST_STEP) {
                     checkAborted.run();
                     write(

@@ -104,6 +104,11 @@ final class DiskCopies {
                         .filter(base ->
                                 disks.isEmpty() || new FlushCounter(files, base).isCurrent(at))
                         .map(PairCommand::missed);
+        if (legs().mapToLong(this::bytesToRead).sum() >= SyncTicket.MIN_QUEUED_BYTES) {
+            new PeerSums(settings, manifest, at).awaitAdmission(told, checkAborted);
+            told.awaitAdmission(checkAborted);
+            Reach.check(at);
+        }
         if (noted.isEmpty() && mayCopyParts) {
             isCompared = comparison.run(at, told, checkAborted);
             noted = isCompared ? Optional.of(PairCommand.differs(secondary)) : Optional.empty();
@@ -150,6 +155,11 @@ final class DiskCopies {
             mirror(k);
             noted.filter(_ -> refilling.contains(k)).ifPresent(bitmap -> refill(k, bitmap));
         }
+    }
+
+    private long bytesToRead(String leg) {
+        return noted.map(bitmap -> qmp.dirtyBytes(leg).getOrDefault(bitmap, 0L))
+                .orElseGet(() -> qmp.size(leg));
     }
 
     private Stream<String> legs() {
@@ -210,6 +220,7 @@ final class DiskCopies {
     String await(RaiseProgress told, Runnable checkAborted) {
         told.at(0);
         told.beginAnew();
+        var probe = new PeerProbe(() -> target.node(disks.getFirst(), "probe"));
         while (true) {
             checkAborted.run();
             var copied = check();
@@ -221,6 +232,9 @@ final class DiskCopies {
                 return amount(copied);
             }
             told.at(isCompared ? 50 + copied.percent() / 2 : copied.percent());
+            if (copied.isMapping && probe.hasResponded()) {
+                told.beginAnew();
+            }
             told.expect(copied.place, copied.done, copied.total - copied.done);
             Waiting.millis(POLL_MILLIS);
         }
@@ -230,8 +244,9 @@ final class DiskCopies {
      * How far the copies are.
      *
      * @param place bytes from the beginning of each disk, holes too
+     * @param isMapping whether a job is still searching for holes, which shows no progress
      */
-    record Copied(long place, long done, long total, boolean ready) {
+    record Copied(long place, long done, long total, boolean ready, boolean isMapping) {
         int percent() {
             return RaiseProgress.percent(done, total);
         }
@@ -254,6 +269,7 @@ final class DiskCopies {
         var done = 0L;
         var total = 0L;
         var ready = 0;
+        var isMapping = false;
         for (var k : disks) {
             var mirror = going(jobs.get(PairCommand.mirrorJob(k, secondary)), k);
             boolean refills = refilling.contains(k);
@@ -261,12 +277,14 @@ final class DiskCopies {
             long offset = job.path("offset").asLong();
             var whole = data.get(k);
             place += offset;
+            isMapping |= !refills && job.path("len").asLong() == 0
+                    && job.path("status").asText().equals("running");
             done += whole == null ? offset : whole.before(offset);
             total += whole == null ? job.path("len").asLong() : whole.total();
             var copied = !refills || job.path("status").asText().equals("pending");
             ready += copied && mirror.path("status").asText().equals("ready") ? 1 : 0;
         }
-        return new Copied(place, done, total, ready == disks.size());
+        return new Copied(place, done, total, ready == disks.size(), isMapping);
     }
 
     private void endRefills() {

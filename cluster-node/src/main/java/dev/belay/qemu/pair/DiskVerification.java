@@ -1,5 +1,11 @@
 package dev.belay.qemu.pair;
 
+import java.util.concurrent.atomic.AtomicInteger;
+import dev.belay.input.StepNews;
+import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.disk.ChunkSet;
+import java.nio.file.Path;
+import java.nio.file.Files;
 import dev.belay.decision.CopyStage;
 import dev.belay.qemu.disk.LegSums;
 import dev.belay.qemu.disk.NbdClient;
@@ -41,7 +47,7 @@ public final class DiskVerification {
     private final PairHalf half;
     private final Manifest manifest;
     private final BooleanSupplier isCanceled;
-    private Map<Integer, List<LegSums.Range>> suspects = Map.of();
+    private Map<Integer, ChunkSet> suspects = Map.of();
 
     public DiskVerification(QemuSettings settings, PairHalf half, BooleanSupplier isCanceled) {
         this.settings = settings;
@@ -51,13 +57,26 @@ public final class DiskVerification {
     }
 
     /** Returns how many bytes differ at least, by the disk's name. */
-    public Map<String, Long> compare(IntConsumer percent) throws IOException {
-        var told =
-                new RaiseProgress(
-                        CopyStage.MIRROR,
-                        settings.pairs().stall(),
-                        new RaiseNews((_, done) -> percent.accept(done), new CopyPace()),
-                        0);
+    public Map<String, Long> compare(BulkQueue queue, StepNews news) throws IOException {
+        var percent = new AtomicInteger();
+        var pace =
+                new CopyPace(now ->
+                        now.waitingFor()
+                                .ifPresentOrElse(
+                                        news::waitingFor,
+                                        () -> news.bytes(percent.get(), now.bytes(), now.totalBytes())));
+        try (var ticket = SyncTicket.forVerification(queue, manifest.spec())) {
+            return compare(
+                    new RaiseProgress(
+                            CopyStage.MIRROR,
+                            settings.pairs().stall(),
+                            new RaiseNews((_, done) -> percent.set(done), pace, ticket),
+                            0));
+        }
+    }
+
+    private Map<String, Long> compare(RaiseProgress told) throws IOException {
+        told.awaitAdmission(this::check);
         var sums = new PeerSums(settings, manifest, half.state().at());
         sums.ask();
         try (Closeable _ = sums::finish) {
@@ -67,13 +86,19 @@ public final class DiskVerification {
         for (var disk : suspects.entrySet()) {
             differing.put(
                     manifest.spec().disks().get(disk.getKey()).name(),
-                    confirm(disk.getKey(), disk.getValue()));
+                    confirm(disk.getKey(), disk.getValue(), told));
         }
         check();
+        if (differing.values().stream().allMatch(bytes -> bytes == 0)) {
+            Files.deleteIfExists(record(half));
+        }
         return differing;
     }
 
-    private long confirm(int k, List<LegSums.Range> ranges) throws IOException {
+    private long confirm(int k, ChunkSet chunks, RaiseProgress told) throws IOException {
+        long total = chunks.ranges().mapToLong(LegSums.Range::length).sum();
+        long done = 0;
+        told.beginAnew();
         long bytes = 0;
         int damaged = 0;
         try (var local =
@@ -82,14 +107,16 @@ public final class DiskVerification {
                                 manifest.nbdPort(),
                                 QemuCommand.export(manifest.spec(), k, manifest.right().epoch()));
                 var peer = half.openPeerDisk(k)) {
-            for (var range : ranges) {
+            for (var ranges = chunks.ranges().iterator(); ranges.hasNext(); ) {
+ var range = ranges.next();
                 for (long at = range.from();
                         at < range.end() && damaged < MOST_COUNTED;
                         at += STEP) {
                     check();
-                    long sectors =
-                            differingSectors(
-                                    local, peer, at, (int) Math.min(STEP, range.end() - at));
+                    int length = (int) Math.min(STEP, range.end() - at);
+                    long sectors = differingSectors(local, peer, at, length);
+                    done += length;
+                    told.expect(done, total - done);
                     bytes += sectors * SECTOR;
                     damaged += sectors > 0 ? 1 : 0;
                 }
@@ -133,18 +160,36 @@ public final class DiskVerification {
      * Reports the peer as lost, because a copy that differs is not valid (safety.md 2). The resync
      * that follows includes the differences. Call it in the VM's turn.
      */
-    public void outdatePeer() {
+    public void outdatePeer() throws IOException {
+        recordDifferences();
+        half.loss().lost("verification found that its disk copy differs");
+    }
+
+    /**
+     * Makes the next resync or live migration copy the differences, so that the guest's data does
+     * not change while it runs. Call it in the VM's turn.
+     */
+    public void recordDifferences() throws IOException {
         check();
         var peer = half.state().partner().epoch();
         var marks =
                 new DiskComparison(
                         settings, manifest, half.qmp(), peer, manifest.spec().mirroredDisks());
-        suspects.forEach((k, ranges) -> {
+        suspects.forEach((k, chunks) -> {
             var quorum = PairCommand.quorum(k, peer);
             half.qmp().addBitmap(quorum, PairCommand.differs(peer));
-            marks.mark(k, quorum, ranges, () -> {});
+            marks.mark(k, quorum, chunks, () -> {});
         });
-        half.loss().lost("verification found that its disk copy differs");
+        Files.writeString(record(half), "");
+    }
+
+    /** Whether the last verification of this primary found differences that are not repaired. */
+    public static boolean hasDifferences(PairHalf half) {
+        return half.writesToBoth() && Files.exists(record(half));
+    }
+
+    private static Path record(PairHalf half) {
+        return half.replica().files().differences(half.state().partner().epoch());
     }
 
     private void check() {

@@ -1,5 +1,9 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.model.PairPurpose;
+import java.io.UncheckedIOException;
+import java.util.Optional;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.LegSums;
@@ -34,8 +38,11 @@ public final class OfferedSums {
     /** The first file of each offer that has a thread in this process. */
     private static final Set<Path> SERVED = ConcurrentHashMap.newKeySet();
 
+    /** The large syncs that this server receives. Each holds its place until its offer ends. */
+    private static final BulkQueue INCOMING = new BulkQueue();
+
     /** A disk's copy, and where its primary asks for it. */
-    private record Offered(Path leg, Path path, SumsFile file) {}
+    private record Offered(Path leg, Path path, SumsFile file, long size) {}
 
     private OfferedSums() {}
 
@@ -44,13 +51,21 @@ public final class OfferedSums {
      *
      * @param server which shows it the disks
      */
-    public static void offer(QemuSettings settings, Replica replica, PairQmp server) {
+    public static void offer(
+            QemuSettings settings, Replica replica, PairQmp server, PairPurpose purpose) {
         try {
-            for (var k : replica.manifest().spec().mirroredDisks()) {
-                if (!LegSums.isEmpty(leg(settings, replica, k))) {
-                    begin(settings, replica, server);
-                    return;
-                }
+            var spec = replica.manifest().spec();
+            boolean hasData = false;
+            long bytes = 0;
+            for (var k : spec.mirroredDisks()) {
+                hasData |= !LegSums.isEmpty(leg(settings, replica, k));
+                bytes += Files.size(leg(settings, replica, k));
+            }
+            if (bytes >= SyncTicket.MIN_QUEUED_BYTES) {
+                var ticket = SyncTicket.of(INCOMING, spec, purpose);
+                begin(settings, replica, server, hasData, Optional.of(ticket));
+            } else if (hasData) {
+                begin(settings, replica, server, true, Optional.empty());
             }
         } catch (IOException | RuntimeException e) {
             log.warn(
@@ -82,7 +97,7 @@ public final class OfferedSums {
             new StorageDaemon(settings, server)
                     .remove(PairCommand.sums(k), List.of(PairCommand.sums(k)));
         }
-        begin(settings, replica, new PairQmp(replica.right(), () -> server));
+        begin(settings, replica, new PairQmp(replica.right(), () -> server), true, Optional.empty());
     }
 
     private static Path leg(QemuSettings settings, Replica replica, int k) {
@@ -91,15 +106,20 @@ public final class OfferedSums {
                 .file(spec.name(), spec.disks().get(k), replica.right().epoch());
     }
 
-    private static void begin(QemuSettings settings, Replica replica, PairQmp server)
+    private static void begin(QemuSettings settings, Replica replica, PairQmp server, boolean isCompared, Optional<SyncTicket> ticket)
             throws IOException {
         var offered = new ArrayList<Offered>();
         try {
             for (var k : replica.manifest().spec().mirroredDisks()) {
                 var leg = leg(settings, replica, k);
                 var path = replica.files().sums(k);
-                offered.add(new Offered(leg, path, SumsFile.create(path, Files.size(leg))));
+                // A primary does not compare with a disk of another size.
+                long size = isCompared ? Files.size(leg) : 0;
+                offered.add(new Offered(leg, path, SumsFile.create(path, size), size));
                 server.exportFile(PairCommand.sums(k), path);
+            }
+            if (ticket.isPresent()) {
+                offered.getFirst().file.queued(offered.getFirst().size);
             }
         } catch (IOException | RuntimeException e) {
             close(offered);
@@ -110,13 +130,35 @@ public final class OfferedSums {
         Thread.ofPlatform()
                 .daemon()
                 .name("sums-" + replica.right().vm())
-                .start(() -> serve(replica, offered));
+                .start(() -> serve(replica, offered, ticket));
     }
 
-    private static void serve(Replica replica, List<Offered> offered) {
+    private static void awaitAdmission(SyncTicket ticket, Offered first) throws IOException {
+        try {
+            ticket.await(_ -> {
+                try {
+                    // An older primary asks without waiting.
+                    if (!Files.exists(first.path) || first.file.question() != 0) {
+                        throw new CancellationException();
+                    }
+                    first.file.queued(first.size);
+                } catch (IOException e) {
+                    throw new UncheckedIOException(e);
+                }
+            });
+        } catch (CancellationException | UncheckedIOException e) {
+            log.debug("The sync of {} left the queue", first.leg, e);
+        }
+        first.file.reading(first.size, 0, 0);
+    }
+
+    private static void serve(Replica replica, List<Offered> offered, Optional<SyncTicket> ticket) {
         var answered = new long[offered.size()];
         boolean asked = false;
         try {
+            if (ticket.isPresent()) {
+                awaitAdmission(ticket.get(), offered.getFirst());
+            }
             while (Waiting.millis(asked && answered[0] == 0 ? IDLE_MILLIS : LOOK_MILLIS)
                     && Files.exists(offered.getFirst().path)) {
                 // In order, as the primary waits for them.
@@ -134,6 +176,7 @@ public final class OfferedSums {
         } catch (IOException e) {
             log.warn("Stopped providing checksums for {}", replica.right(), e);
         } finally {
+            ticket.ifPresent(SyncTicket::close);
             close(offered);
             end(replica);
             SERVED.remove(offered.getFirst().path);
@@ -154,7 +197,9 @@ public final class OfferedSums {
                 };
         try {
             told.at(0, 0);
-            one.file.answer(question, LegSums.of(one.leg, question, told, true));
+            try (var sums = LegSums.of(one.leg, question, told, true)) {
+                one.file.answer(question, sums);
+            }
         } catch (CancellationException _) {
             log.debug("The checksums of {} are no longer needed", one.leg);
         }

@@ -1,5 +1,6 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.qemu.disk.ChunkSet;
 import dev.belay.model.PairAddress;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.DiskFiles;
@@ -18,6 +19,7 @@ import java.util.UUID;
 /** Has both servers hash their copies of a VM's disks, and compares the results. Blocks. */
 final class PeerSums {
     private static final long POLL_MILLIS = 50;
+    private static final long QUEUE_POLL_MILLIS = 250;
 
     private final QemuSettings settings;
     private final Manifest manifest;
@@ -32,10 +34,29 @@ final class PeerSums {
         this.disks = manifest.spec().mirroredDisks();
     }
 
+    /** Returns once the peer's queue admits the sync, or the peer stops saying otherwise. */
+    void awaitAdmission(RaiseProgress told, Runnable checkAborted) {
+        if (disks.isEmpty()) {
+            return;
+        }
+        try (var peer = open(disks.getFirst())) {
+            told.beginAnew();
+            for (var head = head(peer);
+                    head.isQueued() && told.isAdvancing(head.activity());
+                    head = head(peer)) {
+                checkAborted.run();
+                told.waitsFor("earlier syncs to the other server");
+                Waiting.millis(QUEUE_POLL_MILLIS);
+            }
+        } catch (IOException _) {
+            // An older peer has no queue, and the copy will report a dead one.
+        }
+    }
+
     /** Starts the peer's hashing. Fails if it offers no checksums for disks of these sizes. */
     void ask() throws IOException {
         for (var k : disks) {
-            var offer = SumsFile.Answer.in(read(k, SumsFile.HEAD));
+            var offer = head(k);
             if (offer.diskSize() != Files.size(file(k))) {
                 throw new IOException("the copies of disk %d differ in size".formatted(k));
             }
@@ -56,40 +77,40 @@ final class PeerSums {
      *
      * @param share the percentage at which this ends
      */
-    Map<Integer, List<LegSums.Range>> differences(
+    Map<Integer, ChunkSet> differences(
             RaiseProgress told, int share, Runnable checkAborted) throws IOException {
-        var found = new TreeMap<Integer, List<LegSums.Range>>();
+        var found = new TreeMap<Integer, ChunkSet>();
         for (var k : disks) {
             told.beginAnew();
-            var own =
-                    LegSums.of(
-                            file(k),
-                            question,
-                            (done, total) -> {
-                                checkAborted.run();
-                                told.at(
-                                        (int)
-                                                (share
-                                                        * (found.size() + (double) done / total)
-                                                        / disks.size()));
-                                told.expect(done, total - done);
-                            });
-            found.put(
-                    k, own.differing(answer(k, own.size(), told, checkAborted), Integer.MAX_VALUE));
+            LegSums.Progress progress =
+                    (done, total) -> {
+                        checkAborted.run();
+                        double disksDone = found.size() + (double) done / Math.max(1, total);
+                        told.at((int) (share * disksDone / disks.size()));
+                        told.expect(LegSums.activity(), done, total - done);
+                    };
+            try (var own = LegSums.of(file(k), question, progress);
+                    var peer = open(k)) {
+                awaitAnswer(peer, told, checkAborted);
+                found.put(
+                        k,
+                        own.differing((offset, length) -> {
+                            checkAborted.run();
+                            return peer.read((long) SumsFile.SUMS + offset, length);
+                        }));
+                // Checked last, because the peer may have withdrawn its answer meanwhile.
+                head(peer).require(question, own.size());
+            }
         }
         return found;
     }
 
-    private LegSums answer(int k, long size, RaiseProgress told, Runnable checkAborted)
+    private void awaitAnswer(NbdClient peer, RaiseProgress told, Runnable checkAborted)
             throws IOException {
         told.beginAnew();
-        while (true) {
+        for (var head = head(peer); head.question() != question; head = head(peer)) {
             checkAborted.run();
-            var answer = SumsFile.Answer.in(read(k, SumsFile.HEAD));
-            if (answer.question() == question) {
-                return SumsFile.Answer.sums(read(k, SumsFile.blocks(size)), question, size);
-            }
-            told.expect(answer.done(), answer.total() - answer.done());
+            told.expect(head.activity() + head.done(), head.done(), head.total() - head.done());
             Waiting.millis(POLL_MILLIS);
         }
     }
@@ -108,10 +129,14 @@ final class PeerSums {
         }
     }
 
-    private byte[] read(int k, int blocks) throws IOException {
+    private SumsFile.Answer head(int k) throws IOException {
         try (var peer = open(k)) {
-            return peer.read(0, blocks * SumsFile.BLOCK);
+            return head(peer);
         }
+    }
+
+    private static SumsFile.Answer head(NbdClient peer) throws IOException {
+        return SumsFile.Answer.in(peer.read(0, SumsFile.SUMS));
     }
 
     private NbdClient open(int k) throws IOException {

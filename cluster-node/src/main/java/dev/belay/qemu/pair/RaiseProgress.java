@@ -61,12 +61,31 @@ final class RaiseProgress {
      */
     void expect(long place, long done, long remaining) {
         news.pace().copied(done, remaining + after, Duration.ofNanos(System.nanoTime()));
-        if (place != last) {
-            last = place;
-            since = System.nanoTime();
-        } else if (System.nanoTime() - since > stall.toNanos()) {
+        if (!isAdvancing(place)) {
             throw new HypervisorException(
                     "the copy made no progress for " + stall.toSeconds() + " s", true);
         }
+    }
+
+    /** Returns false once {@code place} has been the same for too long. */
+    boolean isAdvancing(long place) {
+        if (place != last) {
+            last = place;
+            since = System.nanoTime();
+        }
+        return System.nanoTime() - since <= stall.toNanos();
+    }
+
+    void waitsFor(String jobs) {
+        news.pace().waitsFor(jobs);
+    }
+
+    /** Blocks until this server's queue admits the work. */
+    void awaitAdmission(Runnable checkAborted) {
+        news.ticket()
+                .await(jobs -> {
+                    checkAborted.run();
+                    waitsFor(jobs);
+                });
     }
 }

@@ -14,7 +14,8 @@ import java.nio.file.StandardOpenOption;
  * <pre>
  *  block 0   the question: a number that was never used before, and the key of the hashes
  *  block 1   the question that is answered below, 0 while none is; size of the disk; size of a
- *            chunk; bytes read so far, and how many will be; 1 if an even question selects XXH64
+ *            chunk; bytes read so far, and how many will be; 1 if an even question selects XXH64;
+ *            a number that changes while that server works; 1 while the sync is queued there
  *  block 2…  the hashes
  * </pre>
  */
@@ -24,9 +25,10 @@ final class SumsFile implements AutoCloseable {
     /** Blocks before the hashes. */
     static final int HEAD = 2;
 
-    private static final int SUMS = HEAD * BLOCK;
+    static final int SUMS = HEAD * BLOCK;
 
     private final FileChannel file;
+    private long queuedChecks;
 
     private SumsFile(FileChannel file) {
         this.file = file;
@@ -47,7 +49,7 @@ final class SumsFile implements AutoCloseable {
     }
 
     /** Of all of it, for such a disk. */
-    static int blocks(long diskSize) {
+    private static int blocks(long diskSize) {
         return HEAD + (LegSums.length(diskSize) + BLOCK - 1) / BLOCK;
     }
 
@@ -62,24 +64,30 @@ final class SumsFile implements AutoCloseable {
     }
 
     void reading(long diskSize, long done, long total) throws IOException {
-        head(0, diskSize, done, total);
+        head(0, diskSize, done, total, false);
+    }
+
+    /** Asks the primary to wait. That lapses unless it is repeated. */
+    void queued(long diskSize) throws IOException {
+        queuedChecks++;
+        head(0, diskSize, 0, 0, true);
     }
 
     void answer(long question, LegSums sums) throws IOException {
-        write(ByteBuffer.wrap(sums.bytes()), SUMS);
+        write(sums.bytes(), SUMS);
         // Last of all: whoever finds it finds the hashes, too.
-        head(question, sums.size(), 0, 0);
+        head(question, sums.size(), 0, 0, false);
     }
 
-    private void head(long question, long diskSize, long done, long total) throws IOException {
+    private void head(long question, long diskSize, long done, long total, boolean isQueued) throws IOException {
         write(
-                ByteBuffer.allocate(6 * Long.BYTES)
+                ByteBuffer.allocate(8 * Long.BYTES)
                         .putLong(question)
                         .putLong(diskSize)
                         .putLong(LegSums.chunk(diskSize))
                         .putLong(done)
                         .putLong(total)
-                        .putLong(1)
+                        .putLong(1).putLong(LegSums.activity() + queuedChecks).putLong(isQueued ? 1 : 0)
                         .flip(),
                 BLOCK);
     }
@@ -97,7 +105,7 @@ final class SumsFile implements AutoCloseable {
 
     /** What the primary has got of it. */
     record Answer(
-            long question, long diskSize, long chunk, long done, long total, boolean hasFastHash) {
+            long question, long diskSize, long chunk, long done, long total, boolean hasFastHash, long activity, boolean isQueued) {
         static Answer in(byte[] file) throws IOException {
             if (file.length < SUMS) {
                 throw new IOException(
@@ -110,24 +118,16 @@ final class SumsFile implements AutoCloseable {
                     head.getLong(),
                     head.getLong(),
                     head.getLong(),
-                    head.getLong() == 1);
+                    head.getLong() == 1, head.getLong(), head.getLong() == 1);
         }
 
         /** Fails when it is the answer to another question. */
-        static LegSums sums(byte[] file, long question, long diskSize) throws IOException {
-            var answer = in(file);
-            int length = LegSums.length(diskSize);
-            if (answer.question != question
-                    || answer.diskSize != diskSize
-                    || answer.chunk != LegSums.chunk(diskSize)
-                    || file.length < SUMS + length) {
+        void require(long asked, long size) throws IOException {
+            if (question != asked || diskSize != size || chunk != LegSums.chunk(size)) {
                 throw new IOException(
                         "expected checksums for a disk of %d bytes, but got %s"
-                                .formatted(diskSize, answer));
+                                .formatted(size, this));
             }
-            var sums = new byte[length];
-            ByteBuffer.wrap(file).get(SUMS, sums);
-            return new LegSums(diskSize, sums);
         }
     }
 }

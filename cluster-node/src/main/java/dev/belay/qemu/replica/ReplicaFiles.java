@@ -105,6 +105,11 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("sums" + k);
     }
 
+    /** Exists if a verification found that this peer's disks differ from the primary's. */
+    public Path differences(Epoch peer) {
+        return dir.resolve("differs." + peer);
+    }
+
     /** How often a primary has flushed the disks of this peer. */
     public Path flushCount(Epoch peer) {
         return dir.resolve("flushes." + peer);

@@ -1,5 +1,6 @@
 package dev.belay.qemu.disk;
 
+import java.nio.ByteBuffer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -48,9 +49,19 @@ class LegSumsTest {
     }
 
     private static List<Range> differing(Path one, Path other) throws IOException {
-        var there = sums(one).differing(sums(other), MOST);
-        assertThat(sums(other).differing(sums(one), MOST)).isEqualTo(there);
-        return there;
+        try (var first = sums(one); var second = sums(other)) {
+            var ranges = first.differing(source(second)).ranges(MOST);
+            assertThat(second.differing(source(first)).ranges()).containsExactlyElementsOf(ranges);
+            return ranges;
+        }
+    }
+
+    private static LegSums.Source source(LegSums sums) {
+        return (offset, length) -> {
+            var part = new byte[length];
+            sums.bytes().get(offset, part);
+            return part;
+        };
     }
 
     @Test
@@ -87,7 +98,7 @@ class LegSumsTest {
     @Test
     void anotherKeyMakesOtherHashes() throws IOException {
         var one = leg("one", SIZE);
-        assertThat(LegSums.of(one, KEY + 2, (_, _) -> {}).differing(sums(one), MOST))
+        assertThat(LegSums.of(one, KEY + 2, (_, _) -> {}).differing(source(sums(one))).ranges())
                 .containsExactly(new Range(0, SIZE));
     }
 
@@ -109,17 +120,18 @@ class LegSumsTest {
         var sums = sums(one);
         var empty = sums(leg("other", SIZE));
 
-        assertThat(sums.differing(empty, 4)).hasSize(4);
-        assertThat(sums.differing(empty, 3)).containsExactly(new Range(0, 7 * CHUNK));
+        assertThat(sums.differing(source(empty)).ranges(4)).hasSize(4);
+        assertThat(sums.differing(source(empty)).ranges(3)).containsExactly(new Range(0, 7 * CHUNK));
     }
 
     @Test
-    void disksOfDifferentSizesAreNotCompared() throws IOException {
-        var one = sums(leg("one", SIZE));
-        var other = sums(leg("other", SIZE + 512));
-        assertThatThrownBy(() -> one.differing(other, MOST)).hasMessageContaining("sizes differ");
-        assertThatThrownBy(() -> new LegSums(SIZE, new byte[LegSums.LENGTH]))
-                .hasMessageContaining("hashes for a disk");
+    void aDifferenceAtTheEndOfALargeDiskIsFound() throws IOException {
+        long size = 8L << 40;
+        long chunk = LegSums.chunk(size);
+        var one = leg("one", size);
+        write(one, size - 1, (byte) 1);
+
+        assertThat(differing(one, leg("other", size))).containsExactly(new Range(size - chunk, chunk));
     }
 
     @Test
@@ -130,7 +142,7 @@ class LegSumsTest {
         var told = new ArrayList<String>();
         LegSums.of(one, KEY, (done, total) -> told.add(done / CHUNK + " of " + total / CHUNK));
 
-        assertThat(told).containsExactly("1 of 2", "2 of 2");
+        assertThat(told).contains("1 of 2").endsWith("2 of 2");
     }
 
     @Test
@@ -148,7 +160,7 @@ class LegSumsTest {
         md5.update(new byte[] {0, 0, 0, 0, 0, 0, 0, 5});
 
         assertThat(LegSums.of(Files.write(dir.resolve("one"), bytes), 5, (_, _) -> {}).bytes())
-                .isEqualTo(md5.digest(bytes));
+                .isEqualTo(ByteBuffer.wrap(md5.digest(bytes)));
     }
 
     @Test

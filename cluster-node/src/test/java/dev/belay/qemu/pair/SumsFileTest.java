@@ -1,5 +1,6 @@
 package dev.belay.qemu.pair;
 
+import java.nio.ByteBuffer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -58,7 +59,8 @@ class SumsFileTest {
             assertThat(Answer.in(read()).question()).isZero();
 
             file.answer(68, sums);
-            assertThat(Answer.sums(read(), 68, SIZE).differing(sums, 1)).isEmpty();
+            Answer.in(read()).require(68, SIZE);
+            assertThat(ByteBuffer.wrap(read(), SumsFile.SUMS, LegSums.length(SIZE))).isEqualTo(sums.bytes());
         }
     }
 
@@ -68,10 +70,10 @@ class SumsFileTest {
         try (var file = SumsFile.create(path(), SIZE)) {
             file.answer(68, sums);
             ask(69);
-            assertThatThrownBy(() -> Answer.sums(read(), 69, SIZE))
+            assertThatThrownBy(() -> Answer.in(read()).require(69, SIZE))
                     .hasMessageContaining("expected checksums");
             file.reading(SIZE, 0, 7);
-            assertThatThrownBy(() -> Answer.sums(read(), 68, SIZE))
+            assertThatThrownBy(() -> Answer.in(read()).require(68, SIZE))
                     .hasMessageContaining("expected checksums");
         }
     }
@@ -80,7 +82,7 @@ class SumsFileTest {
     void soIsThatOfAnotherDisk() throws IOException {
         try (var file = SumsFile.create(path(), SIZE)) {
             file.answer(68, sums);
-            assertThatThrownBy(() -> Answer.sums(read(), 68, SIZE + 512))
+            assertThatThrownBy(() -> Answer.in(read()).require(68, SIZE + 512))
                     .hasMessageContaining("expected checksums");
         }
     }

@@ -1,5 +1,6 @@
 package dev.belay.persistence.kryo;
 
+import dev.belay.decision.cluster.Transfer;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.decision.cluster.Outlook;
@@ -98,6 +99,11 @@ public final class MessageTypes implements KryoTypes {
         registry.message(556, "node.AskOutlook", ServerDesk.AskOutlook.class);
         registry.message(557, "node.OutlookTold", ServerDesk.OutlookTold.class);
         registry.part(558, Outlook.class);
+        registry.message(632, "node.ListTransfers", ServerDesk.ListTransfers.class);
+        registry.message(633, "node.TransfersListed", ServerDesk.TransfersListed.class);
+        registry.part(634, Transfer.class);
+        registry.since(
+                4, ServerDesk.ListTransfers.class, ServerDesk.TransfersListed.class, Transfer.class);
         registry.message(565, "node.OpenGuest", ServerDesk.OpenGuest.class);
         registry.message(566, "node.GuestOpened", ServerDesk.GuestOpened.class);
         registry.part(567, GuestDoor.class);

@@ -1,0 +1,52 @@
+package dev.belay.qemu.pair;
+
+import dev.belay.model.PairPurpose;
+import dev.belay.model.VmSpec;
+import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.disk.BulkQueue.Urgency;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/**
+ * A sync's place in one server's queue. It is taken only if the sync turns out to be large.
+ *
+ * <p>A sync first waits in the receiver's queue, then in the sender's. Each server has a separate
+ * queue for what it receives, so servers that send to each other cannot deadlock.
+ */
+public final class SyncTicket implements AutoCloseable {
+    /** Less takes seconds, and should not wait behind jobs that take hours. */
+    static final long MIN_QUEUED_BYTES = 1L << 30;
+
+    private final BulkQueue queue;
+    private final Urgency urgency;
+    private final int priority;
+    private final String name;
+    private Optional<BulkQueue.Slot> slot = Optional.empty();
+
+    private SyncTicket(BulkQueue queue, Urgency urgency, String job, VmSpec vm) {
+        this.queue = queue;
+        this.urgency = urgency;
+        this.priority = vm.priority();
+        this.name = "the %s of '%s'".formatted(job, vm.name());
+    }
+
+    public static SyncTicket of(BulkQueue queue, VmSpec vm, PairPurpose purpose) {
+        return purpose == PairPurpose.MIGRATION
+                ? new SyncTicket(queue, Urgency.MIGRATION, "migration", vm)
+                : new SyncTicket(queue, Urgency.RESYNC, "sync", vm);
+    }
+
+    static SyncTicket forVerification(BulkQueue queue, VmSpec vm) {
+        return new SyncTicket(queue, Urgency.BACKGROUND, "verification", vm);
+    }
+
+    /** Blocks like {@link BulkQueue#enter}. Call it at most once. */
+    void await(Consumer<String> whileWaiting) {
+        slot = Optional.of(queue.enter(urgency, priority, name, whileWaiting));
+    }
+
+    @Override
+    public void close() {
+        slot.ifPresent(BulkQueue.Slot::close);
+    }
+}
