@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.model.BackupContext;
+import dev.belay.model.ByteCount;
 import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -19,7 +20,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.IntConsumer;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,7 +43,7 @@ public final class BackupWriter {
     private final Optional<BackupSeries> series;
     private final List<String> removed = new ArrayList<>();
     private Optional<BackupManifest.Origin> origin;
-    private Optional<BackupDirectory> parent = Optional.empty();
+    private volatile Optional<BackupDirectory> parent = Optional.empty();
     private boolean unchanged;
 
     /** Creates the unfinished directory. Reads no other backup, as the guest may be frozen. */
@@ -86,22 +87,26 @@ public final class BackupWriter {
         }
     }
 
-    /**
-     * Chooses the backup that this one is based on, and reads its whole chain. Call this after
-     * {@link #assignSequence}.
-     *
-     * @return why the backup has to be a full one unexpectedly
-     */
-    public Optional<String> chooseParent(IntConsumer progress) throws IOException {
+    /** Chooses the backup that this one is based on. Call this after {@link #assignSequence}. */
+    public void chooseParent() throws IOException {
         parent =
                 series.isPresent()
                         ? series.get().base(origin.orElseThrow(), order.keep())
                         : Optional.empty();
+        // Before it is read, so that another server's retention leaves it alone.
+        draft.write(BackupDirectory.MANIFEST, manifest(Map.of(), 0));
+    }
+
+    /**
+     * Reads the parent's whole chain, and drops the parent if that is damaged. May run on another
+     * thread.
+     *
+     * @return why the backup has to be a full one
+     */
+    public Optional<String> verifyParent(Consumer<ByteCount> progress) {
         if (parent.isEmpty()) {
             return Optional.empty();
         }
-        // Before it is read, so that another server's retention leaves it alone.
-        draft.write(BackupDirectory.MANIFEST, manifest(Map.of(), 0));
         var base = parent.get();
         var found = Verification.of(base, progress);
         if (found.result() == Verification.Integrity.INTACT) {
@@ -157,6 +162,11 @@ public final class BackupWriter {
         return draft.path().resolve(disk + ".qcow2");
     }
 
+    /** Keeps a backup that waits or only reads for hours from counting as abandoned. */
+    public void touch() {
+        var _ = draft.path().resolve(BackupDirectory.MANIFEST).toFile().setLastModified(System.currentTimeMillis());
+    }
+
     /** Frees the space of abandoned attempts, if possible. */
     public void removeAbandoned() {
         try {
@@ -172,7 +182,7 @@ public final class BackupWriter {
     }
 
     /** Adds the specification and the checksums. After this the backup survives a power cut. */
-    public void complete(long restoredBytes, IntConsumer progress) throws IOException {
+    public void complete(long restoredBytes, Consumer<ByteCount> progress) throws IOException {
         var spec = (ObjectNode) new ObjectMapper().readTree(order.specification());
         draft.write(BackupDirectory.SPECIFICATION, draft.withImages(spec, path));
         var files =
@@ -180,7 +190,7 @@ public final class BackupWriter {
                         .map(draft.path()::resolve)
                         .toList();
         var blocks =
-                Checksum.percentOf(
+                Checksum.bytesOf(
                         files.stream().mapToLong(file -> file.toFile().length()).sum(), progress);
         var sums = new HashMap<String, Checksum>();
         for (var file : files) {

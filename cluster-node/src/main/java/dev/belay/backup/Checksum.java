@@ -1,11 +1,13 @@
 package dev.belay.backup;
 
-import dev.belay.os.Sha256;
+import dev.belay.model.ByteCount;
+import dev.belay.os.NativeDigest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.function.LongConsumer;
 
@@ -20,7 +22,7 @@ public record Checksum(long bytes, String sha256) {
      */
     public static Checksum of(Path file, LongConsumer progress) throws IOException {
         try (var in = Files.newInputStream(file)) {
-            var digest = Sha256.digest();
+            var digest = NativeDigest.of("SHA-256");
             var buffer = new byte[BUFFER];
             long bytes = 0;
             for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
@@ -30,6 +32,12 @@ public record Checksum(long bytes, String sha256) {
             }
             return new Checksum(bytes, HexFormat.of().formatHex(digest.digest()));
         }
+    }
+
+    /** Adds up block lengths, and reports the sum after each block. */
+    static LongConsumer bytesOf(long total, Consumer<ByteCount> progress) {
+        var done = new AtomicLong();
+        return block -> progress.accept(new ByteCount(done.addAndGet(block), total));
     }
 
     /** Turns block lengths into percentages of a total, each reported once. */

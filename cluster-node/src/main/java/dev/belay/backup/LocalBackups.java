@@ -77,7 +77,7 @@ public final class LocalBackups implements BackupStore {
                 new ProgressJob(
                         "verify " + backup.name(),
                         job -> {
-                            var found = Verification.of(backup, job::percent);
+                            var found = Verification.of(backup, read -> job.bytes(read.done(), read.total()));
                             if (!found.problems().isEmpty()) {
                                 throw new IOException(
                                         "%s is damaged: %s. Nothing was changed."

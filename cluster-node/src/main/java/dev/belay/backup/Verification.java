@@ -1,17 +1,20 @@
 package dev.belay.backup;
 
+import dev.belay.model.ByteCount;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.IntConsumer;
+import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import java.util.stream.Stream;
 
 /**
  * The result of comparing a backup with its checksums.
@@ -27,7 +30,7 @@ public record Verification(Integrity result, List<String> problems) {
     }
 
     /** Reads every file of the backup, and the images that it depends on. */
-    public static Verification of(BackupDirectory backup, IntConsumer progress) {
+    public static Verification of(BackupDirectory backup, Consumer<ByteCount> progress) {
         return of(backup, progress, new HashMap<>());
     }
 
@@ -35,9 +38,10 @@ public record Verification(Integrity result, List<String> problems) {
      * @param known the results for files that were read before, so that a chain is read only once
      */
     public static Verification of(
-            BackupDirectory backup, IntConsumer progress, Map<Path, Optional<String>> known) {
+            BackupDirectory backup, Consumer<ByteCount> progress, Map<Path, Optional<String>> known) {
         var problems = new ArrayList<>(missing(backup));
-        var files = new LinkedHashMap<Path, Checksum>();
+        // Disk by disk, which is the order in which a backup reads its chain.
+        var files = new TreeMap<Path, Checksum>(Comparator.comparing(Path::getFileName).thenComparing(Comparator.reverseOrder()));
         sums(backup).forEach((name, sum) -> files.put(backup.path().resolve(name), sum));
         if (problems.isEmpty()) {
             for (var link : BackupChain.ancestors(backup)) {
@@ -45,7 +49,7 @@ public record Verification(Integrity result, List<String> problems) {
                 files.remove(link.path().resolve(BackupDirectory.SPECIFICATION));
             }
             var blocks =
-                    Checksum.percentOf(
+                    Checksum.bytesOf(
                             files.values().stream().mapToLong(Checksum::bytes).sum(), progress);
             files.forEach((file, sum) ->
                     known.computeIfAbsent(file, _ -> mismatch(file, sum, blocks))
@@ -125,22 +129,25 @@ public record Verification(Integrity result, List<String> problems) {
     }
 
     /** Checks one disk image; empty if it is intact or belongs to no backup with checksums. */
-    public static Optional<String> ofImage(Path image) {
+    public static Optional<String> ofImage(Path image, Consumer<ByteCount> progress) {
         var backup = new BackupDirectory(image.resolveSibling(""));
         var name = String.valueOf(image.getFileName());
-        return mismatch(backup, name)
+        long total = Stream.concat(Stream.of(backup), BackupChain.ancestors(backup).stream())
+                .flatMap(link -> Stream.ofNullable(sums(link).get(name))).mapToLong(Checksum::bytes).sum();
+        var blocks = Checksum.bytesOf(total, progress);
+        return mismatch(backup, name, blocks)
                 .or(() ->
                         BackupChain.ancestors(backup).stream()
                                 .flatMap(link ->
-                                        mismatch(link, name)
+                                        mismatch(link, name, blocks)
                                                 .map(why -> inherited(link, why))
                                                 .stream())
                                 .findFirst());
     }
 
-    private static Optional<String> mismatch(BackupDirectory backup, String name) {
+    private static Optional<String> mismatch(BackupDirectory backup, String name, LongConsumer progress) {
         return Optional.ofNullable(sums(backup).get(name))
-                .flatMap(sum -> mismatch(backup.path().resolve(name), sum, _ -> {}));
+                .flatMap(sum -> mismatch(backup.path().resolve(name), sum, progress));
     }
 
     private static Optional<String> mismatch(Path file, Checksum expected, LongConsumer progress) {

@@ -35,7 +35,7 @@ public record Progress(
     /** Describes the progress to a user. */
     public String summary() {
         return waitingFor.map(what -> "waiting for " + what)
-                .orElseGet(() -> percent + "%" + bytes.map(count -> " (" + count.text() + ")").orElse(""));
+                .orElseGet(() -> percent + "%" + bytes.filter(count -> count.total() > 0).map(count -> " (" + count.text() + ")").orElse(""));
     }
 
     public static Progress parse(String text) throws JsonProcessingException {

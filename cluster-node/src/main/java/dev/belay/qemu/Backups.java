@@ -92,7 +92,7 @@ final class Backups {
         }
         if (!shared.saved().add(vm)) {
             throw new HypervisorException(
-                    "a backup of '%s' is already in progress; wait for it to finish".formatted(vm),
+                    "a backup, snapshot or resize of '%s' is already in progress; wait for it to finish".formatted(vm),
                     false);
         }
         Runnable release = () -> shared.saved().remove(vm);
@@ -105,6 +105,7 @@ final class Backups {
                                     case BackupJob.InUse(var right) -> snapshot(right, release);
                                     case BackupJob.Offline disks -> offline(disks, release);
                                 },
+                        shared.bulk(),
                         release);
         recent.keySet().removeIf(earlier -> !earlier.isActive());
         recent.put(backup, vm);
@@ -140,7 +141,7 @@ final class Backups {
                                         source.set(
                                                 new OfflineSource(
                                                         shared.legs()
-                                                                .atRest(disks.spec(), disks.past()),
+                                                                .atRest(disks.spec(), disks.past()), disks.spec().priority(),
                                                         release));
                                     }
                                 });

@@ -23,7 +23,8 @@ class BackupChainTest {
         var writer =
                 new TestBackups(target)
                         .begin("web-" + number, TestBackups.history("a", "web1", "manual"), keep);
-        var warning = writer.chooseParent(_ -> {});
+        writer.chooseParent();
+        var warning = writer.verifyParent(_ -> {});
         writer.complete(512, _ -> {});
         writer.prune();
         return warning;
@@ -68,7 +69,7 @@ class BackupChainTest {
         bytes[500] = 1;
         Files.write(image, bytes);
 
-        assertThat(Verification.ofImage(backup(2).path().resolve("root.qcow2")))
+        assertThat(Verification.ofImage(backup(2).path().resolve("root.qcow2"), _ -> {}))
                 .get()
                 .asString()
                 .contains("web-1");

@@ -71,10 +71,10 @@ public record BackupCheck(PrintWriter err, Map<Path, Optional<String>> known) {
         var told = new AtomicLong(System.nanoTime());
         return Verification.of(
                 backup,
-                percent -> {
+                read -> {
                     if (System.nanoTime() - told.get() > QUIET.toNanos()) {
                         told.set(System.nanoTime());
-                        err.println("Verifying %s: %d%%".formatted(backup.name(), percent));
+                        err.println("Verifying %s: %d%% (%s)".formatted(backup.name(), read.percent(), read.text()));
                         err.flush();
                     }
                 },

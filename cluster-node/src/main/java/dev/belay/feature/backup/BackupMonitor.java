@@ -116,7 +116,8 @@ final class BackupMonitor {
         if (!line.removed().isEmpty()) {
             remarks.add("removed " + String.join(", ", line.removed()));
         }
-        if (line.percent() > percent) {
+        // A server that reports bytes detects a stall itself. One percent may take hours.
+        if (line.percent() > percent || line.bytes().isPresent() || line.waitingFor().isPresent()) {
             percent = line.percent();
             advanced = clock.instant();
         }

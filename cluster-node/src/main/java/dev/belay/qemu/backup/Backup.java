@@ -4,6 +4,8 @@ import dev.belay.backup.BackupSeries;
 import dev.belay.backup.BackupWriter;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.input.StepNews;
+import dev.belay.os.LongTool;
+import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.Replica;
@@ -11,10 +13,13 @@ import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -27,11 +32,7 @@ import org.slf4j.LoggerFactory;
 public final class Backup implements GuestLine {
     private static final Logger log = LoggerFactory.getLogger(Backup.class);
 
-    /** The progress when the earlier backups of its chain are verified. */
-    private static final int VERIFIED = 20;
-
-    /** The progress when the disks are copied; the rest is for checksums. */
-    private static final int COPIED = 90;
+    private static final Duration TOUCH_INTERVAL = Duration.ofMinutes(10);
 
     private static final int MAX_WARNINGS = 10;
 
@@ -39,17 +40,19 @@ public final class Backup implements GuestLine {
     private final BackupTarget.Mount mount;
     private final BackupWriter writer;
     private final BackupSource source;
-    private final ImageSaving saving;
-    private final QemuImg images;
+
     private final QemuSettings settings;
     private final CountDownLatch ended = new CountDownLatch(1);
     private final StepNews news = new StepNews();
+    private final CompletableFuture<BulkQueue.Slot> slot = new CompletableFuture<>();
 
     /** Why it was aborted; empty if it was not. */
     private volatile String fault = "";
 
     private volatile boolean isPruning;
     private volatile boolean isFinished;
+    private volatile long activeAt = System.nanoTime();
+    private long touchedAt = System.nanoTime();
 
     /** Finds the disks, once the target is known to work. */
     public interface Opener {
@@ -62,8 +65,7 @@ public final class Backup implements GuestLine {
         if (isNextToDisks()) {
             HeldSnapshot.refuseWithoutRoom(settings);
         }
-        saving = new ImageSaving(settings);
-        images = new QemuImg(settings);
+
         mount = BackupTarget.check(Path.of(job.order().folder()).resolveSibling(""), job);
         writer = new BackupWriter(job.disks().vm().value(), job.order(), job.history());
         try {
@@ -81,7 +83,7 @@ public final class Backup implements GuestLine {
      * @param withoutSource runs if this fails before there is a source to release
      */
     public static Backup begin(
-            QemuSettings settings, BackupJob job, Opener opener, Runnable withoutSource) {
+            QemuSettings settings, BackupJob job, Opener opener, BulkQueue queue, Runnable withoutSource) {
         Backup backup;
         try {
             backup = new Backup(settings, job, opener);
@@ -94,7 +96,7 @@ public final class Backup implements GuestLine {
             Thread.ofPlatform()
                     .daemon()
                     .name("backup-" + job.disks().vm())
-                    .start(() -> backup.run(disks));
+                    .start(() -> backup.run(disks, queue));
             return backup;
         } catch (IOException | RuntimeException e) {
             backup.source.release();
@@ -119,41 +121,39 @@ public final class Backup implements GuestLine {
 
     private void abort(String why) {
         fault = why;
-        saving.breakOff();
+
     }
 
     private boolean isNextToDisks() {
         return Path.of(job.order().folder()).startsWith(settings.disksDir().toAbsolutePath());
     }
 
-    private void run(Map<String, String> disks) {
+    private void run(Map<String, RawDisk> disks, BulkQueue queue) {
+        Thread.ofVirtual().name("backup-stall").start(this::watchForStall);
         if (isNextToDisks()) {
             Thread.ofPlatform()
                     .daemon()
                     .name("backup-space")
                     .start(() -> HeldSnapshot.watchRoom(settings, ended, this::abort));
         }
-        try {
+        try (var admitted = enter(queue)) {
+            slot.complete(admitted);
             writer.assignSequence();
             writer.removeAbandoned();
-            writer.chooseParent(
-                            percent -> {
-                                requireWanted();
-                                news.percent(percent * VERIFIED / 100);
-                            })
-                    .ifPresent(why -> news.tell(Map.of("done", false, "warning", why)));
             copy(disks);
             source.release();
+            var images = new QemuImg(settings, this::requireWanted);
             long bytes =
                     disks.keySet().stream()
                             .mapToLong(disk -> images.dataBytes(disk, writer.image(disk)))
                             .sum();
             writer.complete(
                     bytes,
-                    percent -> {
+                    read -> {
                         requireWanted();
-                        news.percent(COPIED + percent * (100 - COPIED) / 100);
+                        news.bytes(BackupCopy.COPIED + read.percent() * (100 - BackupCopy.COPIED) / 100, read.done(), read.total());
                     });
+            news.percent(100);
             // Retention cannot be canceled once it has begun.
             isPruning = true;
             var pruned =
@@ -175,40 +175,54 @@ public final class Backup implements GuestLine {
         }
     }
 
+    private BulkQueue.Slot enter(BulkQueue queue) {
+        return queue.enter(BulkQueue.Urgency.BACKGROUND, source.priority(), "the backup of '%s'".formatted(job.disks().vm()),
+                others -> {
+                    requireReadable();
+                    news.waitingFor(others);
+                });
+    }
+
+    /** A hung mount blocks the backup's own thread, so this one frees what others wait for. */
+    private void watchForStall() {
+        try {
+            while (!ended.await(1, TimeUnit.SECONDS)) {
+                if (fault.isEmpty() && !isPruning && System.nanoTime() - activeAt > LongTool.STALL_LIMIT.toNanos()) {
+                    news.failed("No progress for %d minutes. Check that the backup storage is responding."
+                            .formatted(LongTool.STALL_LIMIT.toMinutes()));
+                    close();
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Notes that the work goes on, and ends it if it was aborted. */
     private void requireWanted() {
         if (!fault.isEmpty()) {
             throw new HypervisorException(fault, false);
         }
+        activeAt = System.nanoTime();
+        if (activeAt - touchedAt > TOUCH_INTERVAL.toNanos()) {
+            touchedAt = activeAt;
+            writer.touch();
+        }
     }
 
-    private void copy(Map<String, String> disks) throws IOException {
-        int done = 0;
-        boolean changed = false;
-        for (var disk : disks.entrySet()) {
-            int before = 100 * done++;
-            ImageSaving.Progress progress =
-                    percent -> {
-                        source.requireUnchanged();
-                        news.percent(
-                                VERIFIED
-                                        + (before + percent)
-                                                * (COPIED - VERIFIED)
-                                                / 100
-                                                / disks.size());
-                    };
-            var image = writer.image(disk.getKey());
-            var base = writer.base(disk.getKey());
-            if (base.isPresent()) {
-                changed |= saving.saveChanges(disk.getValue(), base.get(), image, progress);
-            } else {
-                saving.save(disk.getValue(), image, progress);
-                changed = true;
-            }
-        }
-        if (!changed) {
-            writer.markUnchanged();
-        }
+    private void requireReadable() {
+        requireWanted();
         source.requireUnchanged();
+    }
+
+    private void copy(Map<String, RawDisk> disks) throws IOException {
+        try {
+            new BackupCopy(settings, writer, news, this::requireReadable).run(disks);
+        } catch (HypervisorException e) {
+            requireReadable();
+            source.diagnose().ifPresent(this::abort);
+            throw e;
+        }
     }
 
     private void report(BackupSeries.Pruned pruned) {
@@ -264,6 +278,7 @@ public final class Backup implements GuestLine {
     @Override
     public void close() {
         abort("The backup was canceled.");
+        var _ = slot.thenAccept(BulkQueue.Slot::close);
         source.release();
         news.end();
     }

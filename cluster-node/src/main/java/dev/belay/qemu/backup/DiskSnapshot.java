@@ -33,8 +33,11 @@ final class DiskSnapshot {
     /** Others wait while the moment is taken, a takeover perhaps. */
     private static final Duration MOMENT = Duration.ofSeconds(2);
 
-    /** A writer waits no longer for what is copied first, in seconds. */
-    private static final int LONGEST_WAIT = 1;
+    /**
+     * A write that waits this many seconds for its copy breaks the snapshot. That outlasts a busy
+     * disk, and is below the 30 s after which Linux guests time out.
+     */
+    private static final int LONGEST_WAIT = 20;
 
     private final Supplier<QmpClient> daemon;
 

@@ -17,13 +17,15 @@ import java.util.stream.Collectors;
 public final class OfflineSource implements BackupSource {
     private final Map<String, Path> files;
     private final Map<Path, Map<String, Object>> stamps;
+    private final int priority;
     private final Runnable onRelease;
     private final AtomicBoolean released = new AtomicBoolean();
 
     /**
      * @param files by disk name; nothing may have them open now
      */
-    public OfflineSource(Map<String, Path> files, Runnable onRelease) throws IOException {
+    public OfflineSource(Map<String, Path> files, int priority, Runnable onRelease) throws IOException {
+        this.priority = priority;
         this.files = Map.copyOf(files);
         this.onRelease = onRelease;
         this.stamps = stamps(files);
@@ -41,18 +43,31 @@ public final class OfflineSource implements BackupSource {
     }
 
     @Override
-    public Map<String, String> open(Consumer<String> abort) {
+    public Map<String, RawDisk> open(Consumer<String> abort) {
         return files.entrySet().stream()
-                .collect(Collectors.toMap(Map.Entry::getKey, file -> file.getValue().toString()));
+                .collect(Collectors.toMap(Map.Entry::getKey, file -> RawDisk.file(file.getValue())));
     }
 
     @Override
-    public void requireUnchanged() throws IOException {
-        if (!stamps.equals(stamps(files))) {
+    public void requireUnchanged() {
+        if (isChanged()) {
             throw new HypervisorException(
                     "The VM was started or its disks were modified during the backup. Run the backup again.",
                     false);
         }
+    }
+
+    private boolean isChanged() {
+        try {
+            return !stamps.equals(stamps(files));
+        } catch (IOException _) {
+            return true;
+        }
+    }
+
+    @Override
+    public int priority() {
+        return priority;
     }
 
     @Override

@@ -1,6 +1,7 @@
 package dev.belay.qemu.backup;
 
 import dev.belay.model.DiskKind;
+import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.Grant;
 import dev.belay.qemu.replica.Replica;
@@ -9,6 +10,7 @@ import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -40,7 +42,7 @@ public final class SnapshotSource implements BackupSource {
     }
 
     @Override
-    public Map<String, String> open(Consumer<String> abort) throws IOException {
+    public Map<String, RawDisk> open(Consumer<String> abort) throws IOException {
         var _ = aborted.thenAccept(abort);
         requireUnchanged();
         HeldSnapshot.refuseWithoutRoom(settings);
@@ -59,7 +61,7 @@ public final class SnapshotSource implements BackupSource {
                         Collectors.toMap(
                                 k -> spec.disks().get(k).name(),
                                 k ->
-                                        ImageSaving.address(
+                                        RawDisk.nbd(
                                                 settings.nbdAddress(),
                                                 replica.manifest().nbdPort(),
                                                 DiskSnapshot.export(k))));
@@ -67,6 +69,9 @@ public final class SnapshotSource implements BackupSource {
 
     @Override
     public void requireUnchanged() {
+        if (!replica.isRunning()) {
+            throw new HypervisorException(interrupted(), false);
+        }
         // Reading a broken snapshot fails by itself, but the daemon does not see fast-path writes.
         // A mirror gets a QEMU when its guest migrates here.
         var manifest = replica.manifest();
@@ -77,6 +82,32 @@ public final class SnapshotSource implements BackupSource {
                     "A running VM with fastPath can be backed up only from its mirror. Wait until it has one, or stop it.",
                     true);
         }
+    }
+
+    @Override
+    public Optional<String> diagnose() {
+        var manifest = replica.manifest();
+        for (int k : manifest.spec().mirroredDisks()) {
+            try (var disk = NbdClient.open(settings.nbdAddress(), manifest.nbdPort(), DiskSnapshot.export(k))) {
+                disk.read(0, 512);
+            } catch (NbdClient.DiskError _) {
+                return Optional.of("The point in time was lost, because %s on %s could not buffer the blocks that the guest overwrote. Check that storage for errors, free space and overload, and try again."
+                        .formatted(settings.disksDir(), replica.right().server()));
+            } catch (IOException _) {
+                return Optional.of(interrupted());
+            }
+        }
+        return Optional.empty();
+    }
+
+    private String interrupted() {
+        return "It was interrupted, because VM '%1$s' was powered off, failed over or lost its disk copy on %2$s. Try again. For the cause: belay events %1$s"
+                .formatted(replica.right().vm(), replica.right().server());
+    }
+
+    @Override
+    public int priority() {
+        return replica.manifest().spec().priority();
     }
 
     @Override

@@ -1,6 +1,7 @@
 package dev.belay.qemu.disk;
 
 import dev.belay.model.DiskSpec;
+import dev.belay.os.LongTool;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
@@ -14,6 +15,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 
 /**
  * Notices an image that ends too early, because it was cut off or is still being copied. QEMU reads
@@ -49,13 +51,21 @@ public final class ImageEnd {
      * @param format others than raw and qcow2 are not looked into
      */
     Optional<String> trouble(Path image, String format) {
+        // A large image is not checked in time. It is checked again before it is used.
+        return trouble(image, format, command -> {
+            var result = Tool.run(CHECK, command);
+            return result.status() < 0 || isWhole(result);
+        });
+    }
+
+    private Optional<String> trouble(Path image, String format, Predicate<List<String>> passes) {
         try {
             if (!Files.isRegularFile(image) || !FORMATS.contains(format)) {
                 return Optional.empty();
             }
             long length = Files.size(image);
             long least = least(image, format);
-            return least <= length || (format.equals("qcow2") && isWhole(image))
+            return least <= length || (format.equals("qcow2") && passes.test(checkCommand(image)))
                     ? Optional.empty()
                     : Optional.of(
                             "is truncated: its size is %s but should be at least %s. Download or copy it again, or wait if the transfer is still in progress."
@@ -67,10 +77,15 @@ public final class ImageEnd {
         }
     }
 
+    /** Like {@link #trouble}, but takes as long as the image needs. */
+    Optional<String> troubleWithoutLimit(Path image, String format) {
+        return trouble(image, format, command -> isWhole(LongTool.of(command).run()));
+    }
+
     /** Keeps a guest that never ran from beginning with half a disk. */
     void refuseCutOff(DiskSpec disk) {
         disk.path()
-                .flatMap(image -> trouble(Path.of(image), disk.format()))
+                .flatMap(image -> troubleWithoutLimit(Path.of(image), disk.format()))
                 .ifPresent(why -> {
                     throw new HypervisorException(
                             "The image for disk '%s' (%s) %s"
@@ -84,17 +99,11 @@ public final class ImageEnd {
      * Has QEMU look at all tables, as after a crash an image may count bytes that it does not use.
      * One that a guest is writing to has an end that moves.
      */
-    private boolean isWhole(Path image) {
-        var said =
-                Tool.run(
-                        CHECK,
-                        List.of(
-                                settings.img().toString(),
-                                "check",
-                                "-q",
-                                "-f",
-                                "qcow2",
-                                image.toString()));
+    private List<String> checkCommand(Path image) {
+        return List.of(settings.img().toString(), "check", "-q", "-f", "qcow2", image.toString());
+    }
+
+    private static boolean isWhole(Tool.Result said) {
         return WHOLE.contains(said.status()) || QemuImg.isLocked(said);
     }
 

@@ -46,11 +46,15 @@ public final class LegFiles {
     private final Map<VmName, Object> locks = new ConcurrentHashMap<>();
 
     public LegFiles(QemuSettings settings) {
+        this(settings, CopyWatch.NONE);
+    }
+
+    LegFiles(QemuSettings settings, CopyWatch watch) {
         this.paths = new LegPaths(settings);
         this.marks = new LegMarks(paths);
-        this.images = new QemuImg(settings);
+        this.images = new QemuImg(settings, watch);
         this.uefi = settings.uefi();
-        this.made = new NewLegs(paths, marks, images, ImportedDisks.of(settings));
+        this.made = new NewLegs(paths, marks, images, ImportedDisks.of(settings), watch);
         this.earlier = new EarlierLegs(paths, marks, this::settle);
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.qemu.disk;
 
+import dev.belay.backup.BackgroundCheck;
 import dev.belay.backup.Verification;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
@@ -13,8 +14,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,8 +25,10 @@ final class NewLegs {
     private final LegMarks marks;
     private final QemuImg images;
     private final ImportedDisks imported;
+    private final CopyWatch watch;
 
-    NewLegs(LegPaths paths, LegMarks marks, QemuImg images, ImportedDisks imported) {
+    NewLegs(LegPaths paths, LegMarks marks, QemuImg images, ImportedDisks imported, CopyWatch watch) {
+        this.watch = watch;
         this.imported = imported;
         this.paths = paths;
         this.marks = marks;
@@ -80,7 +81,10 @@ final class NewLegs {
         var fresh = LegPaths.unfinished(leg);
         Files.deleteIfExists(fresh);
         if (disk.path().isPresent() && !imported.link(vm, disk, fresh)) {
-            copy(disk, disk.path().get(), fresh);
+            var image = disk.path().get();
+            images.requireComplete(disk);
+            long bytes = images.dataBytes(disk, image);
+            watch.whenAdmitted(bytes, () -> copy(disk, image, bytes, fresh));
         }
         enlarge(fresh, disk);
         Files.move(fresh, leg, StandardCopyOption.ATOMIC_MOVE);
@@ -91,27 +95,23 @@ final class NewLegs {
      * Copies an image. If it is part of a backup, this server checks what it reads, however the VM
      * was created.
      */
-    private void copy(DiskSpec disk, String image, Path to) throws IOException {
-        var damage = new FutureTask<>(() -> Verification.ofImage(Path.of(image)));
-        // Side by side, so that the file is read from the share only once.
-        Thread.ofPlatform().daemon().name("verify " + disk.name()).start(damage);
-        try {
-            images.copy(disk, image, to);
-            var problem = damage.get();
+    private void copy(DiskSpec disk, String image, long bytes, Path to) throws IOException {
+        try (var check = new BackgroundCheck(progress -> Verification.ofImage(Path.of(image), progress))) {
+            images.copy(disk, image, bytes, to);
+            var problem = check.await(verified -> {
+                watch.check();
+                watch.progress(verified);
+            });
             if (problem.isPresent()) {
-                Files.delete(to);
+
                 throw new HypervisorException(
                         "The backup in %1$s is damaged: %2$s. Find an intact one with: belay vm backup verify %1$s"
                                 .formatted(Path.of(image).getParent(), problem.get()),
                         true);
             }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new IOException(e);
-        } catch (ExecutionException e) {
-            throw new IOException(e.getCause());
-        } finally {
-            damage.cancel(true);
+        } catch (HypervisorException e) {
+            Files.deleteIfExists(to);
+            throw e;
         }
     }
 

@@ -2,13 +2,16 @@ package dev.belay.qemu.disk;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.model.ByteCount;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
+import dev.belay.os.LongTool;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -20,14 +23,20 @@ import java.util.Optional;
 public final class QemuImg {
     public static final long MIB = 1024 * 1024;
 
-    /** An image may be large, and its storage slow. */
-    private static final Duration LIMIT = Duration.ofHours(1);
+    /** Shorter runs of zeros are written, because each hole slows down later syncs. */
+    private static final String SMALLEST_HOLE = "1M";
 
     private final String program;
     private final ImageEnd end;
     private final Duration patience;
+    private final CopyWatch watch;
 
     public QemuImg(QemuSettings settings) {
+        this(settings, CopyWatch.NONE);
+    }
+
+    public QemuImg(QemuSettings settings, CopyWatch watch) {
+        this.watch = watch;
         program = settings.img().toString();
         end = new ImageEnd(settings);
         patience = settings.patience();
@@ -70,20 +79,25 @@ public final class QemuImg {
         return told(disk, image, "measure", "-O", "qcow2").path("required").asLong();
     }
 
+    /** Fails if the disk's image is truncated. */
+    void requireComplete(DiskSpec disk) {
+        end.refuseCutOff(disk);
+    }
+
     /** Describes an image and each of its backing files, topmost first. */
     JsonNode chain(DiskSpec disk, String image) {
         return told(patience, disk, image, "info", "--backing-chain");
     }
 
     private JsonNode told(DiskSpec disk, String image, String... command) {
-        return told(LIMIT, disk, image, command);
+        return told(LongTool.STALL_LIMIT, disk, image, command);
     }
 
-    private JsonNode told(Duration limit, DiskSpec disk, String image, String... command) {
+    private JsonNode told(Duration stallLimit, DiskSpec disk, String image, String... command) {
         var words = new ArrayList<>(List.of(program));
         words.addAll(List.of(command));
         words.addAll(List.of("-U", "--output=json", "-f", disk.format(), image));
-        var result = run(limit, "be read from " + image, disk.name(), words);
+        var result = run("be read from " + image, disk.name(), LongTool.of(words).withStallLimit(stallLimit), 0);
         try {
             return StoredJson.MAPPER.readTree(result);
         } catch (JsonProcessingException e) {
@@ -91,11 +105,13 @@ public final class QemuImg {
         }
     }
 
-    /** Into a raw file. When it fails that is gone. */
-    void copy(DiskSpec disk, String image, Path to) throws IOException {
-        end.refuseCutOff(disk);
+    /**
+     * Copies an image into a raw file, which is removed if that fails.
+     *
+     * @param needed the image's {@link #dataBytes}
+     */
+    void copy(DiskSpec disk, String image, long needed, Path to) throws IOException {
         // A full disk would hurt others, the journal's voter first of all.
-        long needed = dataBytes(disk, image);
         long free = Files.getFileStore(to.getParent()).getUsableSpace();
         if (needed > free) {
             throw new HypervisorException(
@@ -108,17 +124,7 @@ public final class QemuImg {
             run(
                     "be copied from " + image,
                     disk.name(),
-                    List.of(
-                            program,
-                            "convert",
-                            "-f",
-                            disk.format(),
-                            "-O",
-                            "raw",
-                            "-t",
-                            cache(to),
-                            image,
-                            to.toString()));
+                    LongTool.of(List.of(program, "convert", "-p", "-W", "-S", SMALLEST_HOLE, "-f", disk.format(), "-O", "raw", "-t", cache(to), image, to.toString())), needed);
         } catch (HypervisorException e) {
             Files.deleteIfExists(to);
             throw e;
@@ -144,7 +150,7 @@ public final class QemuImg {
         run(
                 "be set up with overlay " + overlay,
                 disk.name(),
-                List.of(
+                LongTool.of(List.of(
                         program,
                         "create",
                         "-q",
@@ -154,7 +160,7 @@ public final class QemuImg {
                         below.getFileName().toString(),
                         "-F",
                         format,
-                        overlay.toString()));
+                        overlay.toString())), 0);
     }
 
     /**
@@ -183,7 +189,7 @@ public final class QemuImg {
         run(
                 "be merged with overlay " + overlay,
                 disk,
-                List.of(program, "commit", "-q", "-d", "-f", "qcow2", overlay.toString()));
+                LongTool.of(List.of(program, "commit", "-p", "-d", "-f", "qcow2", overlay.toString())), overlay.toFile().length());
     }
 
     /** Whether it did nothing because another program has the image open and writes to it. */
@@ -191,12 +197,19 @@ public final class QemuImg {
         return !said.ok() && said.output().contains(" lock");
     }
 
-    private static String run(String aim, String disk, List<String> command) {
-        return run(LIMIT, aim, disk, command);
-    }
-
-    private static String run(Duration limit, String aim, String disk, List<String> command) {
-        var result = Tool.run(limit, command);
+    /** Reports progress unless {@code totalBytes} is 0. */
+    private String run(String aim, String disk, LongTool tool, long totalBytes) {
+        Tool.Result result;
+        try {
+            result = tool.run(status -> {
+                watch.check();
+                if (totalBytes > 0) {
+                    watch.progress(new ByteCount(status.bytesOf(totalBytes), totalBytes));
+                }
+            });
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
         if (!result.ok()) {
             throw new HypervisorException(
                     "Disk '" + disk + "' could not " + aim + ": " + result.complaint(), true);

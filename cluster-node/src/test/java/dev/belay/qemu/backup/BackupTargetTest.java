@@ -71,7 +71,7 @@ class BackupTargetTest {
     @Test
     void aStoppedVmsDiskMustNotChangeWhileItIsRead() throws IOException {
         var disk = Files.writeString(target.resolve("root.raw"), "old");
-        var source = new OfflineSource(Map.of("root", disk), () -> {});
+        var source = new OfflineSource(Map.of("root", disk), 0, () -> {});
         source.requireUnchanged();
         await().untilAsserted(() -> {
             Files.writeString(disk, "new");

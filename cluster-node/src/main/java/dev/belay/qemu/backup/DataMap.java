@@ -1,0 +1,58 @@
+package dev.belay.qemu.backup;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.qemu.host.StoredJson;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.BitSet;
+
+/**
+ * Where an image may hold anything but zeros. It takes 64 KiB per TiB, however many holes there are.
+ */
+final class DataMap {
+    /** The largest cluster size of qcow2, 2 MiB. */
+    static final int CHUNK_BITS = 21;
+
+    private final BitSet chunks = new BitSet();
+    private long size;
+    private long dataBytes;
+
+    /** Reads the output of {@code qemu-img map --output=json}. */
+    void read(InputStream output) throws IOException {
+        try (var extents = StoredJson.MAPPER.readerFor(JsonNode.class).<JsonNode>readValues(output)) {
+            while (extents.hasNextValue()) {
+                var extent = extents.nextValue();
+                long length = extent.path("length").asLong();
+                // A gap would silently be left out of the backup.
+                if (extent.path("start").asLong(-1) != size || length <= 0) {
+                    throw new HypervisorException("qemu-img reported an invalid extent: " + extent, true);
+                }
+                if (!extent.path("zero").asBoolean()) {
+                    chunks.set(chunkAt(size), chunkAt(size + length - 1) + 1);
+                    dataBytes += length;
+                }
+                size += length;
+            }
+        }
+    }
+
+    static int chunkAt(long offset) {
+        return Math.toIntExact(offset >> CHUNK_BITS);
+    }
+
+    long size() {
+        return size;
+    }
+
+    long dataBytes() {
+        return dataBytes;
+    }
+
+    /** Returns the chunks of this image in which it or the other one has data. */
+    BitSet union(DataMap other) {
+        var both = other.chunks.get(0, chunkAt(size - 1) + 1);
+        both.or(chunks);
+        return both;
+    }
+}

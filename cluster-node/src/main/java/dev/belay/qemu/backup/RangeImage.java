@@ -1,0 +1,83 @@
+package dev.belay.qemu.backup;
+
+import dev.belay.qemu.host.StoredJson;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.BitSet;
+import java.util.Map;
+
+/**
+ * Writes a temporary qcow2 image that shows chosen chunks of a raw disk over an earlier backup. It
+ * holds only tables; the disk is its external data file.
+ *
+ * <p>{@code qemu-img rebase} reads and compares even holes. But if the old backing file is itself
+ * based on the new one, it compares only what is allocated in between: these chunks.
+ *
+ * <p>The clusters are the header, an empty refcount table (the image is only read), the L1 table
+ * and the L2 tables. See docs/interop/qcow2 in QEMU.
+ */
+final class RangeImage {
+    private static final long CLUSTER = 1L << DataMap.CHUNK_BITS;
+    private static final long REFCOUNTS_AT = CLUSTER;
+    private static final long L1_AT = 2 * CLUSTER;
+    private static final long L2_AT = 3 * CLUSTER;
+    private static final int MAGIC = 0x514649fb;
+    private static final int HEADER_BYTES = 104;
+    private static final int BACKING_NAME_AT = 512;
+    private static final long EXTERNAL_DATA_FILE = 1L << 2;
+    private static final long IN_USE = 1L << 63;
+    private static final int ENTRIES_PER_WRITE = 8192;
+
+    private RangeImage() {}
+
+    /**
+     * Writes the image, and returns the name under which qemu-img opens it.
+     *
+     * @param base a qcow2 image, relative to the new file
+     */
+    static String write(Path file, RawDisk disk, long size, BitSet chunks, Path base) throws IOException {
+        int tables = Math.toIntExact(Math.ceilDiv(size, CLUSTER * (CLUSTER / Long.BYTES)));
+        try (var out = new RandomAccessFile(file.toFile(), "rw")) {
+            out.setLength(0);
+            out.write(header(size, tables, base));
+            out.seek(L1_AT);
+            for (int table = 0; table < tables; table++) {
+                out.writeLong(IN_USE | (L2_AT + table * CLUSTER));
+            }
+            out.seek(L2_AT);
+            var entries = ByteBuffer.allocate(ENTRIES_PER_WRITE * Long.BYTES);
+            for (int first = 0; first < chunks.length(); first += ENTRIES_PER_WRITE) {
+                entries.clear();
+                for (int chunk = first; entries.hasRemaining(); chunk++) {
+                    entries.putLong(chunks.get(chunk) ? IN_USE | (chunk * CLUSTER) : 0);
+                }
+                out.write(entries.array());
+            }
+            out.setLength(L2_AT + tables * CLUSTER);
+        }
+        return "json:" + StoredJson.MAPPER.writeValueAsString(Map.of(
+                "driver", "qcow2",
+                "file", Map.of("driver", "file", "filename", file.toString()),
+                "data-file", disk.options(),
+                "backing", Map.of("driver", "qcow2")));
+    }
+
+    private static byte[] header(long size, int tables, Path base) {
+        var name = base.toString().getBytes(StandardCharsets.UTF_8);
+        var header = ByteBuffer.allocate(BACKING_NAME_AT + name.length);
+        header.putInt(MAGIC).putInt(3); // The format's version.
+        header.putLong(BACKING_NAME_AT).putInt(name.length);
+        header.putInt(DataMap.CHUNK_BITS).putLong(size);
+        header.putInt(0); // No encryption.
+        header.putInt(tables).putLong(L1_AT);
+        header.putLong(REFCOUNTS_AT).putInt(1);
+        header.putInt(0).putLong(0); // No snapshots.
+        header.putLong(EXTERNAL_DATA_FILE).putLong(0).putLong(0); // The feature bits.
+        header.putInt(4); // 16-bit refcounts.
+        header.putInt(HEADER_BYTES);
+        return header.put(BACKING_NAME_AT, name).array();
+    }
+}

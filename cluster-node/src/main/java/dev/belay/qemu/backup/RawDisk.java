@@ -1,0 +1,32 @@
+package dev.belay.qemu.backup;
+
+import dev.belay.qemu.host.StoredJson;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Map;
+
+/**
+ * A raw disk to back up.
+ *
+ * @param options QEMU's block device options
+ */
+public record RawDisk(Map<String, Object> options) {
+    /** Takes no lock, which would keep the VM from starting. */
+    static RawDisk file(Path file) {
+        return over(Map.of("driver", "file", "filename", file.toString(), "locking", "off"));
+    }
+
+    static RawDisk nbd(String host, int port, String export) {
+        var server = Map.of("type", "inet", "host", host, "port", Integer.toString(port));
+        return over(Map.of("driver", "nbd", "server", server, "export", export));
+    }
+
+    private static RawDisk over(Map<String, Object> protocol) {
+        return new RawDisk(Map.of("driver", "raw", "file", protocol));
+    }
+
+    /** Returns the name under which qemu-img opens it. */
+    String name() throws IOException {
+        return "json:" + StoredJson.MAPPER.writeValueAsString(options);
+    }
+}

@@ -1,0 +1,108 @@
+package dev.belay.qemu.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.backup.BackupDirectory;
+import dev.belay.backup.BackupWriter;
+import dev.belay.backup.TestBackups;
+import dev.belay.decision.backup.BackupOrder;
+import dev.belay.input.StepNews;
+import dev.belay.os.LongTool;
+import dev.belay.qemu.QemuLab;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Writes backups of sparse files with the real qemu-img. */
+@Tag("backup")
+@Timeout(120)
+class RealBackupCopyTest {
+    private static final long MIB = 1 << 20;
+
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    private final Random random = new Random(1);
+    private final Map<Long, byte[]> blocks = new HashMap<>();
+    private int backups;
+
+    private void put(long offset, int length) {
+        var block = new byte[length];
+        random.nextBytes(block);
+        blocks.put(offset, block);
+    }
+
+    /** Backs up a disk with the current blocks, and checks that the backup equals it. */
+    private BackupDirectory backUp(long size) throws IOException {
+        var settings = QemuLab.settings(dir, "copy", "BELAY_QEMU");
+        var disk = dir.resolve("root.raw");
+        Files.deleteIfExists(disk);
+        try (var file = new RandomAccessFile(disk.toFile(), "rw")) {
+            for (var block : blocks.entrySet()) {
+                file.seek(block.getKey());
+                file.write(block.getValue());
+            }
+            file.setLength(size);
+        }
+        var target = Files.createDirectories(dir.resolve("bäck, up: s"));
+        var order = new BackupOrder(target.resolve("web-" + backups++).toString(), TestBackups.SPEC, 0, Set.of());
+        var writer = new BackupWriter("web", order, Optional.of(TestBackups.history("a", "1", "manual")));
+        writer.assignSequence();
+        new BackupCopy(settings, writer, new StepNews(), () -> {}).run(Map.of("root", RawDisk.file(disk)));
+        writer.complete(0, _ -> {});
+        var compared = LongTool.of(List.of(settings.img().toString(), "compare", "-f", "raw", disk.toString(), writer.path() + "/root.qcow2")).run();
+        assertThat(compared.output()).isEqualTo("Images are identical.\n");
+        assertThat(writer.path().toFile().list()).containsOnly("root.qcow2", "vm.json", "backup.json");
+        return new BackupDirectory(writer.path());
+    }
+
+    @Test
+    void incrementsFollowWritesDiscardsAndResizes() throws IOException {
+        for (int round = 0; round < 10; round++) {
+            blocks.keySet().removeIf(_ -> random.nextInt(3) == 0);
+            long size = 512L * random.nextInt(1, 100_000);
+            put(0, 512);
+            put(size - 512, 512);
+            put(random.nextLong(size), random.nextInt(1, 3_000_000));
+            assertThat(backUp(size).manifest().orElseThrow().parent().isPresent()).isEqualTo(round > 0);
+        }
+    }
+
+    /** Comparing the holes would take far longer than the test's timeout. */
+    @Test
+    void anIncrementSkipsHoles() throws IOException {
+        long size = 600L << 30;
+        put(5 * MIB, 4096);
+        backUp(size);
+        assertThat(backUp(size).manifest().orElseThrow().unchanged()).isTrue();
+        put(size - MIB, 4096);
+        assertThat(backUp(size).manifest().orElseThrow().unchanged()).isFalse();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 600_000})
+    void aDamagedChainLeadsToAFullBackup(int offset) throws IOException {
+        put(0, 1_000_000);
+        try (var image = new RandomAccessFile(backUp(8 * MIB).path() + "/root.qcow2", "rw")) {
+            image.seek(offset);
+            image.writeLong(1);
+        }
+        var next = backUp(8 * MIB).manifest().orElseThrow();
+        assertThat(next.parent()).isEmpty();
+        assertThat(next.unchanged()).isFalse();
+    }
+}
