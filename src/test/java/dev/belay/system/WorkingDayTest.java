@@ -138,11 +138,20 @@ class WorkingDayTest {
         browser.order("Edit NIC", "mac", "52:54:00:00:00:07");
         browser.awaitText("#devices", "52:54:00:00:00:07");
         browser.photograph("devices");
-        browser.order("Detach");
+        browser.submit("Detach");
+        browser.awaitText("dialog[open]", "boot disk", "is detached");
+        browser.click("Close");
+        browser.order("Reorder", "order", "cd1, data");
+        browser.awaitText("#devices", "cd1, data");
         browser.order("Remove NIC");
 
         assertThat(cluster.vm("old").path("disks")).hasSize(1);
         assertThat(cluster.vm("old").path("nics")).isEmpty();
+
+        var iso = Files.write(directory.resolve("rescue.iso"), new byte[1 << 20]);
+        Api.call(LAB.lab(), "PUT", "/api/v1/vms/old/cdroms/cd1", "{\"image\": \"%s\"}".formatted(iso));
+        browser.order("Boot once");
+        browser.awaitText("h1", "is protected");
     }
 
     @Test

@@ -1,5 +1,6 @@
 package dev.belay.decision;
 
+import dev.belay.model.CpuFlags;
 import dev.belay.model.CpuLevel;
 import dev.belay.model.ServerName;
 import java.util.List;
@@ -17,6 +18,8 @@ import java.util.stream.Stream;
  * @param tscKhz the rate of the time stamp counter; 0 under emulation
  * @param level the highest level that the server can provide
  * @param host a hash of all features that the server can provide; empty if unknown
+ * @param flags the {@link CpuFlags} that the server can provide
+ * @param scalesTsc whether an arriving guest can keep the TSC rate of another server
  */
 public record CpuIdentity(
         String model,
@@ -24,7 +27,9 @@ public record CpuIdentity(
         List<String> missing,
         long tscKhz,
         Optional<CpuLevel> level,
-        String host) {
+        String host,
+        List<String> flags,
+        boolean scalesTsc) {
     /** The model of a server without the setting {@code belay.qemu.cpu}. */
     public static final String DEFAULT_MODEL = "default";
 
@@ -33,14 +38,33 @@ public record CpuIdentity(
 
     private static final Pattern DETAILS =
             Pattern.compile(
-                    "; vendor ([^;]+)(?:; missing ([^;]+))?(?:; TSC (\\d{1,9}) kHz)?(?:; level ([^;]+))?(?:; host (\\w+))?$");
+                    "; vendor ([^;]+)(?:; missing ([^;]+))?(?:; TSC (\\d{1,9}) kHz)?(?:; level ([^;]+))?(?:; host (\\w+))?(?:; flags ([^;]+))?(; TSC scaling)?$");
 
     public CpuIdentity {
         missing = missing.stream().sorted().distinct().toList();
+        flags = List.copyOf(flags);
     }
 
     public CpuIdentity(String model, String vendor, List<String> missing, long tscKhz) {
-        this(model, vendor, missing, tscKhz, Optional.empty(), "");
+        this(model, vendor, missing, tscKhz, Optional.empty(), "", List.of(), false);
+    }
+
+    public CpuIdentity withCapabilities(List<String> supported, boolean scales) {
+        return new CpuIdentity(model, vendor, missing, tscKhz, level, host, supported, scales);
+    }
+
+    /** Returns this CPU as a guest sees it that migrates here from {@code source}. */
+    public CpuIdentity receivingFrom(CpuIdentity source) {
+        return scalesTsc ? new CpuIdentity(model, vendor, missing, source.tscKhz, level, host, flags, true) : this;
+    }
+
+    public boolean hasRateOf(CpuIdentity other) {
+        return Math.abs(tscKhz - other.tscKhz) * 1_000_000 <= TOLERANCE_PPM * Math.min(tscKhz, other.tscKhz);
+    }
+
+    /** Returns those of a VM's flags that the server cannot provide, as a list for people. */
+    public Optional<String> lackingFlags(List<String> needed) {
+        return needed.stream().filter(flag -> !flags.contains(flag)).reduce((some, next) -> some + ", " + next);
     }
 
     /**
@@ -74,7 +98,9 @@ public record CpuIdentity(
                 details.group(2) == null ? List.of() : List.of(details.group(2).split(" ")),
                 details.group(3) == null ? 0 : Long.parseLong(details.group(3)),
                 Optional.ofNullable(details.group(4)).flatMap(CpuLevel::named),
-                details.group(5) == null ? "" : details.group(5));
+                details.group(5) == null ? "" : details.group(5),
+                details.group(6) == null ? List.of() : List.of(details.group(6).split(" ", -1)),
+                details.group(7) != null);
     }
 
     public String text() {
@@ -86,7 +112,9 @@ public record CpuIdentity(
                         + (missing.isEmpty() ? "" : "; missing " + String.join(" ", missing))
                         + (tscKhz == 0 ? "" : "; TSC " + tscKhz + " kHz")
                         + level.map(known -> "; level " + known.text()).orElse("")
-                        + (host.isEmpty() ? "" : "; host " + host);
+                        + (host.isEmpty() ? "" : "; host " + host)
+                        + (flags.isEmpty() ? "" : "; flags " + String.join(" ", flags))
+                        + (scalesTsc ? "; TSC scaling" : "");
     }
 
     /**
@@ -134,11 +162,9 @@ public record CpuIdentity(
                     "differs from %s in the CPU features %s, and the features must match (set belay.qemu.cpu to a model that both servers support)"
                             .formatted(server, different));
         }
-        if (areKnown
-                && Math.abs(tscKhz - other.tscKhz) * 1_000_000
-                        > TOLERANCE_PPM * Math.min(tscKhz, other.tscKhz)) {
+        if (areKnown && !hasRateOf(other)) {
             return Optional.of(
-                    "has a CPU clock rate (TSC) of %d kHz but %s has %d kHz, and the rates must match (set the same tsc-frequency in belay.qemu.cpu on both servers)"
+                    "has a CPU clock rate (TSC) of %d kHz but %s has %d kHz, and the rates must match for lockstep, or if the target cannot scale its TSC (set the same tsc-frequency in belay.qemu.cpu on both servers)"
                             .formatted(tscKhz, server, other.tscKhz));
         }
         return Optional.empty();

@@ -61,6 +61,9 @@ public sealed interface VmInput {
 
     record Start() implements Request {}
 
+    /** Starts a stopped VM from the ISO in this CD drive, for one boot. */
+    record StartFromCd(String drive) implements Request {}
+
     /**
      * @param kill without asking the guest
      */

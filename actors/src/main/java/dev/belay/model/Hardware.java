@@ -1,7 +1,9 @@
 package dev.belay.model;
 
 import io.soabase.recordbuilder.core.RecordBuilder;
+import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Virtual hardware that is chosen when a VM is created. In a request, an empty component leaves the
@@ -14,6 +16,7 @@ import java.util.Optional;
  * @param tpm whether the guest has a TPM 2.0. See {@link VmSpec#withSettled}
  * @param generationId tells Windows, by changing, that its disks were rolled back
  * @param timeZone the zone of a Windows guest's hardware clock; empty: the server's
+ * @param cpuFlags see {@link CpuFlags}. A request may include {@link #AUTO}
  */
 @RecordBuilder
 public record Hardware(
@@ -22,7 +25,8 @@ public record Hardware(
         Optional<Boolean> rng,
         Optional<Boolean> tpm,
         Optional<String> generationId,
-        Optional<String> timeZone)
+        Optional<String> timeZone,
+        Optional<List<String>> cpuFlags)
         implements HardwareBuilder.With {
     public static final String AUTO = "auto";
     public static final String NONE = "none";
@@ -35,7 +39,17 @@ public record Hardware(
                     Optional.empty(),
                     Optional.empty(),
                     Optional.empty(),
+                    Optional.empty(),
                     Optional.empty());
+
+    public List<String> flags() {
+        return cpuFlags.orElse(List.of());
+    }
+
+    /** Sets the CPU flags in their stored form. */
+    public Hardware withFlags(List<String> flags) {
+        return withCpuFlags(Optional.of(CpuFlags.complete(flags)).filter(all -> !all.isEmpty()));
+    }
 
     public boolean hasRng() {
         return rng.orElse(false);
@@ -62,7 +76,16 @@ public record Hardware(
                 rng.or(base::rng).filter(wanted -> wanted),
                 tpm.or(base::tpm).filter(wanted -> wanted),
                 settled(generationId, base.generationId.or(fresh::generationId), base.generationId),
-                timeZone);
+                timeZone,
+                cpuFlags).withFlags(settledFlags(base, fresh));
+    }
+
+    private List<String> settledFlags(Hardware base, Hardware fresh) {
+        var kept = base.flags().stream().filter(CpuFlags::isAutomatic).toList();
+        var automatic = kept.isEmpty() ? fresh.flags() : kept;
+        return cpuFlags.orElse(base.flags()).stream()
+                .flatMap(flag -> flag.equals(AUTO) ? automatic.stream() : Stream.of(flag))
+                .toList();
     }
 
     /** Returns a request for exactly this hardware, without the defaults for new VMs. */
@@ -73,7 +96,8 @@ public record Hardware(
                 Optional.of(hasRng()),
                 Optional.of(hasTpm()),
                 generationId.or(() -> Optional.of(NONE)),
-                timeZone);
+                timeZone,
+                Optional.of(flags()));
     }
 
     private static Optional<String> settled(

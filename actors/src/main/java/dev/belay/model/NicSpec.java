@@ -6,7 +6,7 @@ import java.util.Optional;
  * One network card.
  *
  * @param bridge the server's bridge that the card's tap joins
- * @param mac like {@code 52:54:00:12:34:56}
+ * @param mac like {@code 52:54:00:12:34:56}; empty in a request that leaves it to Belay
  * @param address the guest's IP address, as the user tells it; shown, not configured
  * @param model what the guest takes it for
  * @param vhost whether the kernel's vhost-net moves its packets instead of QEMU
@@ -38,6 +38,10 @@ public record NicSpec(
 
     public NicSpec withAddress(Optional<String> other) {
         return new NicSpec(bridge, mac, other, model, vhost, vlan, ipv6);
+    }
+
+    public NicSpec withMac(String other) {
+        return new NicSpec(bridge, other, address, model, vhost, vlan, ipv6);
     }
 
     public NicSpec withVlan(int id) {

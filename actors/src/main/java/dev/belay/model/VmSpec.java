@@ -2,6 +2,7 @@ package dev.belay.model;
 
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -22,7 +23,7 @@ import java.util.stream.Stream;
  * @param screen whether the guest has a graphics card, a keyboard and a mouse. It may be empty in a
  *     user's request, until the VM is made; empty in one that exists: it is older than screens are
  * @param system what runs in it, which decides how its clock and processor look
- * @param cdroms its CD drives; it boots from the first medium if its first disk has no system
+ * @param cdroms its CD drives
  * @param firmware what boots it. UEFI needs another type of machine, and keeps its variables in the
  *     guest's memory: they are there after a failover in lockstep, and gone after a cold start.
  *     With Secure Boot they are on one of its disks
@@ -35,6 +36,9 @@ import java.util.stream.Stream;
  * @param after the VMs that should be up before this one boots
  * @param adopted present if libvirt launches the VM. Its definition then decides what the guest
  *     sees
+ * @param slots see {@link Slots}. In a request, the slots that the user chose
+ * @param bootOrder names of disks and CD drives; see {@link BootOrder}
+ * @param bootOnce the CD drive that only the pending start boots from
  */
 @RecordBuilder
 public record VmSpec(
@@ -62,7 +66,10 @@ public record VmSpec(
         Optional<String> description,
         List<String> tags,
         List<VmName> after,
-        Optional<Adopted> adopted)
+        Optional<Adopted> adopted,
+        Map<String, Integer> slots,
+        List<String> bootOrder,
+        Optional<String> bootOnce)
         implements VmSpecBuilder.With {
     public VmSpec {
         disks = List.copyOf(disks);
@@ -70,6 +77,8 @@ public record VmSpec(
         cdroms = List.copyOf(cdroms);
         tags = List.copyOf(tags);
         after = List.copyOf(after);
+        slots = Map.copyOf(slots);
+        bootOrder = List.copyOf(bootOrder);
     }
 
     /** A VM whose user said nothing but its name and memory. */
@@ -98,6 +107,9 @@ public record VmSpec(
                 Hardware.LEGACY,
                 Optional.empty(),
                 List.of(),
+                List.of(),
+                Optional.empty(),
+                Map.of(),
                 List.of(),
                 Optional.empty());
     }

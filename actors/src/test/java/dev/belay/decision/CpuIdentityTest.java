@@ -2,6 +2,7 @@ package dev.belay.decision;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.belay.model.CpuFlags;
 import dev.belay.model.CpuLevel;
 import dev.belay.model.ServerName;
 import java.util.List;
@@ -92,7 +93,8 @@ class CpuIdentityTest {
                             models.get(random.nextInt(models.size())),
                             random.nextBoolean() ? "AuthenticAMD" : "  Shanghai  ",
                             random.ints(random.nextInt(4), 0, 50).mapToObj(n -> "f-" + n).toList(),
-                            random.nextBoolean() ? 0 : random.nextInt(6_000_000));
+                            random.nextBoolean() ? 0 : random.nextInt(6_000_000))
+.withCapabilities(CpuFlags.ALL.subList(0, random.nextInt(4)), random.nextBoolean());
             assertThat(CpuIdentity.parse(cpu.text())).isEqualTo(cpu);
             var cut = cpu.text().substring(0, random.nextInt(cpu.text().length()));
             assertThat(cut).startsWith(CpuIdentity.parse(cut).model());

@@ -38,6 +38,9 @@ final class InstalledQemu {
     /** Older nodes compare the CPU's text as a whole, and report only its model. */
     private static final int CPU_DETAILS_SINCE = 3;
 
+    /** Older nodes cannot parse a text with flags. */
+    private static final int CPU_FLAGS_SINCE = 4;
+
     /**
      * @param unproven why lockstep is unavailable at the moment
      */
@@ -107,6 +110,9 @@ final class InstalledQemu {
 
     private Qemu report(Seen known, Optional<String> unproven) {
         var cpu = known.cpu().identity();
+        if (clusterVersion.getAsInt() < CPU_FLAGS_SINCE) {
+            cpu = cpu.withCapabilities(List.of(), false);
+        }
         return new Qemu(
                 known.version(),
                 known.machine(),

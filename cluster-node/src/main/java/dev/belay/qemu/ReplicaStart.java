@@ -25,6 +25,7 @@ import dev.belay.qemu.pair.PairQmp;
 import dev.belay.qemu.pair.PairState;
 import dev.belay.qemu.pair.UnflushedOverlays;
 import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.BootIndexes;
 import dev.belay.qemu.replica.LibvirtGuest;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Remains;
@@ -199,6 +200,7 @@ final class ReplicaStart {
                                         replica.files(),
                                         replica.taps(),
                                         replica.manifest().nbdPort()));
+        BootIndexes.restoreAtNextReset(spec, qmp, CONTINUE_LIMIT);
         checkAborted.run();
         gate.openNow(replica.taps(), lease.getAsLong());
         // Final lease check before the guest can send anything (safety.md 11).

@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.model.BootOrder;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
@@ -170,6 +171,11 @@ public final class SpecCheck {
                 .filter(_ -> spec.adopted().isEmpty())
                 .flatMap(installation::cpuProblem)
                 .ifPresent(problems::add);
+        spec.hardware()
+                .cpuFlags()
+                .flatMap(flags -> installation.cpu().identity().lackingFlags(flags))
+                .map("This server lacks the CPU flags %s. Update its microcode and kernel, or stop the VM and remove them from cpuFlags."::formatted)
+                .ifPresent(problems::add);
         problems.addAll(DomainCheck.problems(spec));
         if (spec.tpmDisk().isPresent() && !Files.isExecutable(settings.swtpm())) {
             problems.add(
@@ -247,10 +253,10 @@ public final class SpecCheck {
     private void checkFirmware(VmSpec spec, List<String> problems, List<String> warnings) {
         if (spec.boot().isPresent()
                 || spec.adopted().isPresent()
-                || spec.disks().getFirst().path().isEmpty()) {
+                || BootOrder.disk(spec).flatMap(DiskSpec::path).isEmpty()) {
             return;
         }
-        var disk = withFormat(spec.disks().getFirst());
+        var disk = withFormat(BootOrder.disk(spec).orElseThrow());
         var layout = BootLayout.of(settings, disk.path().orElseThrow(), disk.format());
         // With an ISO, somebody may be about to install another system.
         boolean isCertain =

@@ -1,14 +1,17 @@
 package dev.belay.spec;
 
 import dev.belay.input.Fields;
+import dev.belay.model.CpuFlags;
 import dev.belay.model.CpuLevel;
 import dev.belay.model.GuestSystem;
 import dev.belay.model.Hardware;
 import java.time.ZoneId;
+import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** Reads the fields of a specification that make up its {@link Hardware}. */
 final class HardwareReader {
@@ -18,6 +21,8 @@ final class HardwareReader {
     /** No commas, so that a model cannot carry other QEMU options. */
     private static final Pattern MODEL = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}");
 
+    private static final String FLAG_SEPARATOR = ", ?\\+";
+
     private static final Set<String> ZONES = ZoneId.getAvailableZoneIds();
 
     private HardwareReader() {}
@@ -26,9 +31,10 @@ final class HardwareReader {
         var cpu =
                 vm.text(
                         "cpu",
-                        100,
+                        400,
                         "auto, x86-64-v2, x86-64-v3, host, a QEMU CPU model such as EPYC, or none (the server's setting); set the number of CPUs with cpus",
-                        HardwareReader::isCpu);
+                        text -> isCpu(text.split(FLAG_SEPARATOR, -1)[0]));
+        var parts = cpu.map(text -> List.of(text.split(FLAG_SEPARATOR, -1))).orElse(List.of());
         var timeZone =
                 vm.text("timeZone", 100, "a time zone such as America/New_York", ZONES::contains);
         if (timeZone.isPresent() && system != GuestSystem.WINDOWS) {
@@ -37,12 +43,35 @@ final class HardwareReader {
                     "requires system: windows, because other guests keep their hardware clock in UTC");
         }
         return new Hardware(
-                cpu,
+                parts.stream().findFirst(),
                 uuid(vm, "uuid"),
                 vm.flag("rng"),
                 vm.flag("tpm"),
                 uuid(vm, "generationId"),
-                timeZone);
+                timeZone,
+                flags(vm, parts.stream().skip(1).toList()));
+    }
+
+    /** Reads {@code cpuFlags}, and adds those that follow the model, as in {@code EPYC,+ibpb}. */
+    private static Optional<List<String>> flags(Fields vm, List<String> afterModel) {
+        if (!vm.has("cpuFlags") && afterModel.isEmpty()) {
+            return Optional.empty();
+        }
+        var listed = vm.has("cpuFlags")
+                ? vm.oneOrMore("cpuFlags", CpuFlags.ALL.size() + 1, element -> flag(vm, element.field(), element.node().asText()))
+                : List.of(Hardware.AUTO);
+        return Optional.of(Stream.concat(listed.stream(), afterModel.stream().flatMap(text -> flag(vm, "cpu", text).stream())).toList());
+    }
+
+    private static Optional<String> flag(Fields vm, String field, String text) {
+        var name = text.replaceFirst("^\\+", "").replace('_', '-');
+        if (name.equals(Hardware.AUTO) || CpuFlags.ALL.contains(name)) {
+            return Optional.of(name);
+        }
+        if (!name.equals(Hardware.NONE)) {
+            vm.fault(field, "unsupported CPU flag '%s'; expected auto, none or any of %s".formatted(Fields.shown(text), String.join(", ", CpuFlags.ALL)));
+        }
+        return Optional.empty();
     }
 
     private static boolean isCpu(String text) {

@@ -9,6 +9,7 @@ import dev.belay.http.Json;
 import dev.belay.model.CdromSpec;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.Ipv6;
+import dev.belay.model.Slots;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import java.io.IOException;
@@ -36,7 +37,7 @@ public final class SpecFields {
      */
     public static final List<String> STATUS =
             List.of(
-                    "name desired state protection primary secondary movingTo progress turn lockstep epoch explanation trouble current address failovers failures deleting spec warnings"
+                    "name desired state protection primary secondary movingTo progress transfer turn lockstep epoch explanation trouble current address failovers failures deleting spec warnings"
                             .split(" "));
 
     private SpecFields() {}
@@ -72,7 +73,13 @@ public final class SpecFields {
                 nic.remove("ipv6");
             }
         }
-        for (var name : List.of("description", "tags", "after", "adopted")) {
+        fields.remove(List.of("slots", "bootOnce"));
+        for (var device : Slots.devices(spec)) {
+            if (spec.slots().containsKey(device.key())) {
+                ((ObjectNode) fields.path(device.list()).path(device.index())).put("slot", device.slotIn(spec));
+            }
+        }
+        for (var name : List.of("description", "tags", "after", "adopted", "bootOrder")) {
             if (!fields.path(name).isTextual() && fields.path(name).isEmpty()) {
                 fields.remove(name);
             }

@@ -24,6 +24,7 @@ import dev.belay.model.NicSpec;
 import dev.belay.model.Placement;
 import dev.belay.model.ServerName;
 import dev.belay.model.Shutdown;
+import dev.belay.model.Slots;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import java.util.ArrayList;
@@ -57,7 +58,7 @@ public final class SpecReader {
     private static final int LONGEST_SHUTDOWN_SECONDS = 24 * 60 * 60;
     public static final String PATH_FORM =
             "an absolute path on the server, like /srv/vms/web.qcow2";
-    private static final Pattern DISK_NAME = Pattern.compile("[a-zA-Z][a-zA-Z0-9-]{0,30}");
+    static final Pattern DISK_NAME = Pattern.compile("[a-zA-Z][a-zA-Z0-9-]{0,30}");
     public static final Pattern BRIDGE = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,14}");
 
     /** All fields that {@code vm show --json} prints. */
@@ -67,6 +68,7 @@ public final class SpecReader {
                     .collect(Collectors.toUnmodifiableSet());
 
     private final List<Fault> faults = new ArrayList<>();
+    private final DeviceReader devices = new DeviceReader();
     private final Fields vm;
 
     /**
@@ -103,7 +105,7 @@ public final class SpecReader {
                     "disks",
                     "at least one disk is required, because a VM boots from its first disk unless kernel and initrd are set");
         }
-        var nics = vm.list("nics", MOST_NICS, element -> nic(element, name));
+        var nics = vm.list("nics", MOST_NICS, this::nic);
         unique("nics", nics.stream().map(NicSpec::mac).toList());
         var budget = latencyBudget();
         var shutdown = shutdown();
@@ -124,6 +126,7 @@ public final class SpecReader {
         var description = LabelReader.description(vm);
         var tags = LabelReader.tags(vm);
         var after = LabelReader.after(vm);
+        var bootOrder = DeviceReader.bootOrder(vm);
         vm.refuseOthers(wasShown ? SHOWN : Set.of());
         return VmSpec.of(name, memory)
                 .withCpus(cpus)
@@ -134,6 +137,8 @@ public final class SpecReader {
                 .withTags(tags)
                 .withAfter(after)
                 .withNics(nics)
+                .withSlots(devices.slots())
+                .withBootOrder(bootOrder)
                 .withLevel(level)
                 .withPlacement(placement)
                 .withPriority(priority)
@@ -167,6 +172,7 @@ public final class SpecReader {
                 .map(drive -> {
                     var name = deviceName(drive, "drive");
                     var image = image(drive, "image");
+                    devices.slot(drive, element.field(), Slots.Bus.SATA);
                     drive.refuseOthers();
                     return new CdromSpec(name, image);
                 });
@@ -310,6 +316,7 @@ public final class SpecReader {
         if (preallocate && kind == DiskKind.EPHEMERAL) {
             disk.fault("preallocate", "not allowed for an ephemeral disk, which is always thin");
         }
+        devices.diskSlot(disk, bus);
         disk.refuseOthers();
         return new DiskSpec(name, kind, where, format, size, readOnly, bus, fastPath, preallocate);
     }
@@ -352,7 +359,7 @@ public final class SpecReader {
         return given.orElse(file.isEmpty() || disk.has("format") ? "raw" : "");
     }
 
-    private Optional<NicSpec> nic(Element element, VmName name) {
+    private Optional<NicSpec> nic(Element element) {
         return vm.object(element)
                 .map(nic -> {
                     var form =
@@ -373,7 +380,7 @@ public final class SpecReader {
                                             Addresses.MAC_FORM,
                                             text -> Addresses.mac(text).isPresent())
                                     .flatMap(Addresses::mac)
-                                    .orElseGet(() -> Addresses.mac(name, element.index()));
+                                    .orElse("");
                     var address =
                             nic.text(
                                     "address",
@@ -388,6 +395,7 @@ public final class SpecReader {
                     int id = nic.number("vlan", 1, NicSpec.MAX_VLAN, Optional.of(0));
                     var vlan = Optional.of(id).filter(_ -> nic.has("vlan"));
                     var ipv6 = nic.choice("ipv6", Choice.IPV6).orElse(Ipv6.DROPPED);
+                    devices.slot(nic, element.field(), Slots.Bus.NIC);
                     nic.refuseOthers();
                     return new NicSpec(bridge, mac, address, model, vhost, vlan, ipv6);
                 });

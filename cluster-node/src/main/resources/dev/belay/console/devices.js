@@ -27,9 +27,10 @@ export const devices = (vm, me) => {
     ...vm.disks.filter(isGuestDisk).map((disk) => item(`Disk ${disk.name}`,
       [disk.kind.toLowerCase(), disk.sizeMiB && gib(disk.sizeMiB), disk.bus.toLowerCase()].filter(Boolean).join(', '),
       html`${mayOrder(me) && (disk.kind === 'MIRRORED' || (canChange && disk.kind === 'EPHEMERAL')) ? resize(vm, disk) : nothing} ${canChange ? removeDisk(vm, disk) : nothing}`)),
-    ...vm.cdroms.map((drive) => item(`CD drive ${drive.name}`, drive.image ?? 'empty', mayOrder(me) ? changeIso(vm, drive) : nothing)),
+    ...vm.cdroms.map((drive) => item(`CD drive ${drive.name}`, drive.image ?? 'empty', html`${mayOrder(me) ? changeIso(vm, drive) : nothing} ${canChange && drive.image && !vm.kernel ? bootOnce(vm, drive) : nothing}`)),
     ...vm.nics.map((nic) => item(`NIC on ${nic.bridge}`,
       [nic.vlan && `VLAN ${nic.vlan}`, nic.address, nic.mac, nic.model.toLowerCase()].filter(Boolean).join(', '), canChange ? changeNic(vm, nic) : nothing)),
+    ...(vm.adopted || vm.kernel ? [] : [item('Boot order', bootOrder(vm).map((name) => bootLabel(vm, name)).join(', '), canChange ? changeBootOrder(vm) : nothing)]),
   ], 'No disks or NICs.')}
     ${canChange ? additions(vm) : mayOrder(me) ? html`<p class="soft">${hint}</p>` : nothing}</section>`;
 };
@@ -67,17 +68,36 @@ const changeIso = (vm, { name, image }) => {
   })} ${image ? button('Eject', { title: `Eject ${image}?`, text: 'The guest can no longer read it.', method: 'DELETE', path }) : nothing}`;
 };
 
+const bootable = (/** @type {Vm} */ vm) => [...vm.disks.filter(isGuestDisk), ...vm.cdroms].map(({ name }) => name);
+
+const bootOrder = (/** @type {Vm} */ vm) => [...new Set([...(vm.bootOrder ?? bootable(vm).slice(0, 1)), ...vm.cdroms.map(({ name }) => name)])];
+
+const bootLabel = (/** @type {Vm} */ vm, /** @type {string} */ name) => (bootable(vm).includes(name) ? name : `${name} (detached)`);
+
+const changeBootOrder = (/** @type {Vm} */ vm) => button('Reorder', {
+  title: 'Edit boot order', label: 'Save', method: 'PATCH', path: `vms/${vm.name}`,
+  text: `Available: ${bootable(vm).join(', ')}. CD drives that you leave out are tried last.`,
+  inputs: [{ label: 'Devices, separated by commas', name: 'order', now: bootOrder(vm).join(', '), isRequired: true }],
+  body: ({ order }) => ({ bootOrder: order.split(/[\s,]+/).filter(Boolean) }),
+});
+
+/** @type {(vm: Vm, drive: Cdrom) => unknown} */
+const bootOnce = (vm, { name, image }) => button('Boot once', {
+  title: `Start ${vm.name} from ${image}?`, text: 'The regular boot order applies again when the guest reboots.',
+  run: () => send('POST', `vms/${vm.name}/start?bootFrom=${name}`),
+});
+
 /** @type {(nic: Partial<Nic>) => Input[]} */
 const nicInputs = ({ bridge, vlan, model, mac }) => [
   { label: 'Bridge', name: 'bridge', now: bridge, choices: () => plain([...new Set([...(bridge ? [bridge] : []), ...bridgeNames()])]), isRequired: true },
   { label: 'VLAN', name: 'vlan', now: `${vlan ?? ''}`, placeholder: 'none' },
   { label: 'Model', name: 'model', now: model?.toLowerCase(), choices: () => plain(['virtio', 'e1000e', 'e1000', 'rtl8139']) },
-  { label: 'MAC address', name: 'mac', now: mac, placeholder: 'automatic' },
+  { label: 'MAC address', name: 'mac', now: mac, placeholder: mac ? 'unchanged' : 'automatic' },
 ];
 
 const changeNic = (/** @type {Vm} */ shown, /** @type {Nic} */ old) => html`
   ${edit(shown, 'Edit NIC', { label: 'Save', inputs: nicInputs(old) }, (vm, values) => ({
-    nics: vm.nics.map((nic) => (nic.mac === old.mac ? { ...nic, vlan: undefined, mac: undefined, ...values } : nic)),
+    nics: vm.nics.map((nic) => (nic.mac === old.mac ? { ...nic, vlan: undefined, ...values } : nic)),
   }))}
   ${edit(shown, 'Remove NIC', { title: `Remove NIC ${old.mac}?` }, (vm) => ({ nics: vm.nics.filter((nic) => nic.mac !== old.mac) }))}`;
 

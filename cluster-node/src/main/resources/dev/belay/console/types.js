@@ -9,7 +9,7 @@
  * @typedef {{name: string, kind: string, sizeMiB: number, bus: string}} Disk
  * @typedef {{bridge: string, mac: string, model: string, vlan?: number, address: ?string}} Nic
  * @typedef {{name: string, image: ?string}} Cdrom
- * @typedef {{name: string, state: string, desired: string, system: string, disks: Disk[], nics: Nic[], cdroms: Cdrom[], adopted?: {domain: string}}} Vm
+ * @typedef {{name: string, state: string, desired: string, system: string, disks: Disk[], nics: Nic[], cdroms: Cdrom[], kernel: ?string, bootOrder?: string[], adopted?: {domain: string}}} Vm
  * @typedef {{name: string, medium: boolean, bytes: number, lacking: {server: string, why: string}[], vms: string[]}} Image
  * @typedef {{id: number, operation: string, title: string, vm: ?string, startedAt: string, state: string, percent: number, message: string, bytes: ?number, totalBytes: ?number, waitingFor: ?string}} Task
  */

@@ -161,12 +161,15 @@ paths:
       operationId: startVm
       x-role: operator
       summary: Start a VM
+      parameters:
+        - {name: bootFrom, in: query, description: Boot once from the ISO in this CD drive. The VM must be stopped, schema: {type: string}}
       responses:
         '202': {description: Committed to the cluster log and applied asynchronously, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409': {$ref: '#/components/responses/Conflict'}
+        '422': {$ref: '#/components/responses/Unprocessable'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
   /vms/{name}/stop:
@@ -1577,7 +1580,9 @@ components:
         cloudInit: {$ref: '#/components/schemas/CloudInitWish'}
         secureBoot2023: {type: boolean, description: Add Microsoft's 2023 Secure Boot certificates at each start if they are missing}
         vapic: {type: boolean, description: 'Add the option ROM that speeds up 32-bit Windows XP and 2003, but slows down lockstep. Default: false for a new VM, otherwise unchanged'}
-        cpu: {type: string, description: 'x86-64-v2, x86-64-v3, host, a QEMU model, auto (the highest level that all servers have) or none (the setting of the server). Default: auto for a new VM, otherwise unchanged'}
+        cpu: {type: string, description: 'x86-64-v2, x86-64-v3, host, a QEMU model, auto (the highest level that all servers have) or none (the setting of the server). Flags may follow, as in EPYC,+pdpe1gb. Default: auto for a new VM, otherwise unchanged'}
+        cpuFlags: {type: array, items: {type: string}, description: 'CPU flags to add. auto stands for the mitigations and Hyper-V enlightenments that all servers have. Default: auto for a new VM, otherwise unchanged'}
+        bootOrder: {type: array, items: {type: string}, description: 'Names of disks and CD drives. Other CD drives follow. Default: the first disk for a new VM, otherwise unchanged'}
         uuid: {type: string, description: 'The SMBIOS UUID, auto or none. Default: auto for a new VM, otherwise unchanged'}
         rng: {type: boolean, description: 'Add a virtio random number device. Default: true for a new VM, otherwise unchanged'}
         tpm: {type: boolean, description: 'Add a TPM 2.0. Default: true for a new Windows VM with UEFI, otherwise unchanged'}
@@ -1588,7 +1593,7 @@ components:
         timeZone: {type: string, description: 'The time zone of a Windows guest, such as America/New_York. Default: that of the server'}
         priority: {type: integer, format: int32, minimum: 0, maximum: 1000, description: VMs with a higher priority go first when capacity is low or many VMs are starting. Defaults to 100}
         placement: {$ref: '#/components/schemas/Placement'}
-        kernel: {type: string, description: 'A Linux kernel to boot directly. Requires initrd. If omitted, the VM boots from its first disk'}
+        kernel: {type: string, description: 'A Linux kernel to boot directly. Requires initrd. If omitted, bootOrder applies'}
         initrd: {type: string}
         commandLine: {type: string}
         disks: {type: array, items: {$ref: '#/components/schemas/DiskWish'}}
@@ -1607,6 +1612,7 @@ components:
         bus: {type: string, description: 'virtio (default), or sata for guests without virtio drivers. flash is reserved for the disk that Belay adds for Secure Boot'}
         fastPath: {type: boolean, default: false, description: QEMU opens the local file directly. Not available at level system}
         preallocate: {type: boolean, default: false, description: 'Reserve the full size of a mirrored disk on both servers. On a shared or local disk, ignore TRIM'}
+        slot: {type: integer, format: int32, minimum: 0, maximum: 15, description: 'The VirtIO slot, or the SATA port (0 to 5). Default: unchanged, or a free one for a new device'}
     Delivery:
       type: object
       required: [way, fault, said]
@@ -1858,12 +1864,14 @@ components:
       properties:
         name: {type: string, description: Unique among the VM's CD drives}
         image: {type: string, description: 'A cluster image name, or an absolute path that is the same on every server. Omit it for an empty drive'}
+        slot: {type: integer, format: int32, minimum: 0, maximum: 5, description: 'The SATA port. Default: unchanged, or a free one for a new device'}
     NicWish:
       type: object
       required: [bridge]
       properties:
         bridge: {type: string, description: A network bridge on the server}
-        mac: {type: string, description: Derived from the VM name by default}
+        mac: {type: string, description: 'Default: unchanged, or derived from the VM name for a new NIC'}
+        slot: {type: integer, format: int32, minimum: 0, maximum: 3, description: 'The NIC slot. Default: unchanged, or a free one for a new device'}
         address: {type: string, description: For display only. It is not configured in the guest}
         model: {type: string, description: 'virtio (default), e1000e, e1000 or rtl8139'}
         vhost: {type: boolean, default: false, description: Use vhost-net for a virtio NIC. Not available at level system}
@@ -1873,6 +1881,7 @@ components:
       type: object
       description: Omitted fields are left unchanged.
       properties:
+        bootOrder: {type: array, items: {type: string}, description: 'Names of disks and CD drives. The VM must be stopped'}
         cpus: {type: integer, format: int32, minimum: 1, maximum: 64}
         memoryMiB: {$ref: '#/components/schemas/Size'}
         priority: {type: integer, format: int32, minimum: 0, maximum: 1000, description: Can be changed while the VM is running}
@@ -1958,6 +1967,8 @@ components:
         rng: {type: boolean, description: Present only if the VM has a random number device}
         tpm: {type: boolean, description: Present only if the VM has a TPM}
         generationId: {type: string, description: Changes when the VM is restored. Absent if the VM has none}
+        cpuFlags: {type: array, items: {type: string}, description: Absent if the VM has none}
+        bootOrder: {type: array, items: {type: string}, description: 'Absent if the VM boots from its first disk, then from its CD drives'}
         description: {type: string, maxLength: 1000, description: One line about the VM}
         tags: {type: array, items: {type: string}, maxItems: 16}
         after: {type: array, items: {type: string}, maxItems: 16, description: The VMs that start before this one}
@@ -2029,6 +2040,7 @@ components:
         readOnly: {type: boolean, description: Whether the disk is read-only for the guest}
         bus: {type: string, enum: [VIRTIO, SATA, FLASH, TPM], description: FLASH and TPM are used for the disks that Belay adds for Secure Boot and the TPM}
         fastPath: {type: boolean, description: Present only if true}
+        slot: {type: integer, format: int32, description: Present only if it does not follow from the position in the list}
         preallocate: {type: boolean, description: Present only if true}
     Cdrom:
       type: object
@@ -2036,6 +2048,7 @@ components:
       properties:
         name: {type: string}
         image: {type: string, nullable: true, description: Null if the drive is empty}
+        slot: {type: integer, format: int32, description: Present only if it does not follow from the position in the list}
     DiskFiles:
       type: object
       required: [disks, silent]
@@ -2067,6 +2080,7 @@ components:
         address: {type: string, nullable: true}
         model: {type: string, enum: [VIRTIO, E1000E, E1000, RTL8139]}
         vhost: {type: boolean, description: Present only if true}
+        slot: {type: integer, format: int32, description: Present only if it does not follow from the position in the list}
         vlan: {type: integer, format: int32, nullable: true, description: Present only if set}
         ipv6: {type: string, enum: [DROPPED, HELD], description: Present only if HELD}
     Lockstep:

@@ -195,7 +195,8 @@ class OpenApiTest {
         var fields =
                 Arrays.stream(type.getRecordComponents()).map(RecordComponent::getName).toList();
 
-        assertThat(properties(name)).containsExactlyElementsOf(fields);
+        // The specification stores the slots of its devices.
+        assertThat(properties(name)).filteredOn(field -> !field.equals("slot")).containsExactlyElementsOf(fields);
         assertThat(texts(schema(name).path("required")))
                 .containsExactlyElementsOf(
                         fields.stream()
@@ -235,7 +236,7 @@ class OpenApiTest {
         // Present only when they are set.
         names.addAll(
                 List.of(
-                        "secureBoot2023 vapic cpu uuid rng tpm generationId timeZone description tags after adopted"
+                        "secureBoot2023 vapic cpu uuid rng tpm generationId timeZone description tags after adopted cpuFlags bootOrder"
                                 .split(" ")));
         assertThat(properties("VM")).containsExactlyInAnyOrderElementsOf(names);
         for (var component : own) {

@@ -4,7 +4,9 @@ import static dev.belay.qemu.QemuLab.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.model.CpuFlags;
 import dev.belay.model.Firmware;
+import dev.belay.model.GuestSystem;
 import dev.belay.model.Hardware;
 import dev.belay.model.Level;
 import dev.belay.model.NicSpec;
@@ -47,6 +49,7 @@ final class KvmScenarios {
         TAKEOVER,
         TWO_VCPUS,
         UEFI,
+        CPU_FLAGS,
         VLAN
     }
 
@@ -131,6 +134,7 @@ final class KvmScenarios {
                             PairPurpose.LOCKSTEP,
                             this::takeoverAndBack);
             case VLAN -> vlan(spec);
+            case CPU_FLAGS -> cpuFlags(spec);
             case TWO_VCPUS -> withGuest(spec.withCpus(2), PairPurpose.LOCKSTEP, this::takeover);
             case UEFI ->
                     withGuest(
@@ -191,6 +195,18 @@ final class KvmScenarios {
         try (var selfTest = new TrialPair(settings, settings.machine())) {
             selfTest.run(LockstepProof.LIMIT);
         }
+    }
+
+    private void cpuFlags(VmSpec spec) throws Exception {
+        var cpu = new Installation(lab.a.settings).cpu().identity();
+        System.out.println("measured: " + cpu.text());
+        assertThat(cpu.flags()).containsAll(CpuFlags.HYPER_V);
+        assertThat(cpu.scalesTsc()).isEqualTo(Files.readString(Path.of("/proc/cpuinfo")).contains(" tsc_scal"));
+        withGuest(
+                spec.withSystem(GuestSystem.WINDOWS)
+                        .withHardware(Hardware.LEGACY.withCpu(Optional.of("x86-64-v2")).withFlags(cpu.flags())),
+                PairPurpose.LOCKSTEP,
+                this::takeover);
     }
 
     private void mirror() throws Exception {

@@ -6,13 +6,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.http.TestNode;
-import dev.belay.input.Addresses;
 import dev.belay.input.Documents.Syntax;
 import dev.belay.input.FileText;
 import dev.belay.input.FileText.Unreadable;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Fault;
-import dev.belay.model.NicSpec;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.spec.SpecParser.Invalid;
@@ -277,13 +275,6 @@ class SpecFormsTest {
         assertThat(faults(YAML + "---\n" + YAML + "---\n" + two.replace("1000", "1")))
                 .extracting(Fault::field)
                 .containsExactly("web.name", "db.memoryMiB");
-    }
-
-    @Test
-    void aMacMadeFromTheNameStaysTheSame() {
-        assertThat(spec(YAML.replace(", mac: 52:54:00:ab:cd:0f", ""), Syntax.YAML).nics())
-                .extracting(NicSpec::mac)
-                .containsExactly(Addresses.mac(new VmName("web"), 0));
     }
 
     private static VmSpec spec(String text, Syntax syntax) {

@@ -2,7 +2,6 @@ package dev.belay.spec;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.input.Addresses;
 import dev.belay.input.Documents.Syntax;
 import dev.belay.model.CloudInit;
 import dev.belay.model.DiskKind;
@@ -105,7 +104,7 @@ class SpecParserTest {
                                                         Optional.of("192.0.2.7")),
                                                 new NicSpec(
                                                         "br1",
-                                                        Addresses.mac(new VmName("web"), 1),
+                                                        "",
                                                         Optional.of("2001:db8::7"))))
                                 .withPlacement(
                                         new Placement(
@@ -130,15 +129,7 @@ class SpecParserTest {
         assertThat(spec.priority()).isEqualTo(100);
         assertThat(spec.shutdown()).isEqualTo(new Shutdown(OnPowerOff.STOP, 600));
         assertThat(spec.placement()).isEqualTo(Placement.ANYWHERE);
-        assertThat(spec.nics())
-                .extracting(NicSpec::mac)
-                .doesNotHaveDuplicates()
-                .allMatch(mac -> mac.startsWith("52:54:00:"));
-        assertThat(spec.nics())
-                .isEqualTo(
-                        parsed(
-                                        "{name: web, memoryMiB: 64, kernel: /k, initrd: /i, nics: [{bridge: br0}, {bridge: br0}]}")
-                                .nics());
+        assertThat(spec.nics()).extracting(NicSpec::mac).containsExactly("", "");
     }
 
     @Test

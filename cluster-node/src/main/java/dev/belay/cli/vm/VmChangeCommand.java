@@ -69,6 +69,12 @@ final class VmChangeCommand extends VmSubcommand {
     private boolean secureBoot2023;
 
     @Option(
+            names = "--boot-order",
+            paramLabel = "<devices>",
+            description = "Comma-separated disks and CD drives to boot from, such as install,root")
+    private Optional<String> bootOrder = Optional.empty();
+
+    @Option(
             names = "--description",
             paramLabel = "<text>",
             description = "One line about the VM. '' removes it")
@@ -132,7 +138,7 @@ final class VmChangeCommand extends VmSubcommand {
         priority.ifPresent(value -> fields.put("priority", value));
         description.ifPresent(text -> fields.put("description", text));
         apart.ifPresent(text -> fields.put("apart", text));
-        Map.of("tags", tags, "after", after)
+        Map.of("tags", tags, "after", after, "bootOrder", bootOrder)
                 .forEach((field, list) ->
                         list.ifPresent(text ->
                                 Stream.of(text.split(","))

@@ -227,11 +227,16 @@ public final class VmCommand extends ApiCommand {
     }
 
     @Command(description = "Start a VM.", mixinStandardHelpOptions = true)
-    int start(@Mixin VmSelection which, @Mixin WaitOptions waiting) {
+    int start(
+            @Mixin VmSelection which,
+            @Option(names = "--boot-from", paramLabel = "<drive>", description = "Boot once from the ISO in this CD drive")
+                    Optional<String> drive,
+            @Mixin WaitOptions waiting) {
+        var query = drive.map(name -> "?bootFrom=" + ApiPaths.encoded(name)).orElse("");
         return target.run(session ->
                 which.each(
                         session,
-                        name -> session.client().change("POST", ApiPaths.vm(name) + "/start"),
+                        name -> session.client().change("POST", ApiPaths.vm(name) + "/start" + query),
                         (name, answer) ->
                                 VmOutput.tell(
                                         session,

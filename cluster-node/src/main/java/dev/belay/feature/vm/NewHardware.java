@@ -2,13 +2,21 @@ package dev.belay.feature.vm;
 
 import dev.belay.admin.ClusterReader;
 import dev.belay.decision.CpuIdentity;
+import dev.belay.decision.Qemu;
 import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.vm.fit.CommonCpuFlags;
+import dev.belay.decision.vm.fit.DeviceIdentity;
+import dev.belay.http.Problem;
+import dev.belay.http.RequestBody;
+import dev.belay.input.Addresses;
+import dev.belay.model.BootOrder;
 import dev.belay.model.CpuLevel;
 import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
 import dev.belay.model.Hardware;
 import dev.belay.model.VmSpec;
 import dev.belay.spec.SpecReader;
+import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 
@@ -18,7 +26,7 @@ record NewHardware(ClusterReader reader) {
 
     /** During an update, a new VM gets only what older nodes know. */
     VmSpec forNewVm(VmSpec spec) {
-        var fresh = fresh(spec);
+        var fresh = fresh(spec, Hardware.LEGACY.withCpu(level(spec)));
         boolean isWindows = spec.system() == GuestSystem.WINDOWS;
         boolean needsTpm =
                 isWindows
@@ -37,22 +45,56 @@ record NewHardware(ClusterReader reader) {
                                 spec.hardware()
                                         .generationId()
                                         .map(id -> id.equals(Hardware.NONE) ? id : Hardware.AUTO));
-        return spec.withSettled(requested.settled(defaults, fresh));
+        return settled(spec, requested.settled(defaults, fresh), VmSpec.of(spec.name(), 0));
+    }
+
+    /** Returns the request for a VM that {@code vm show} or a backup describes. */
+    VmSpec forCopy(VmSpec spec) {
+        return BootOrder.withoutDetached(spec)
+                .withHardware(spec.hardware().withFlags(flags(spec).restorable()).withoutDefaults());
     }
 
     VmSpec forChange(VmSpec wish, VmSpec now) {
-        return wish.withSettled(wish.hardware().settled(now.hardware(), fresh(wish)));
+        return settled(wish, wish.hardware().settled(now.hardware(), fresh(wish, now.hardware())), now);
     }
 
-    private Hardware fresh(VmSpec spec) {
-        var servers =
-                reader.view().servers().stream()
-                        .filter(server -> spec.placement().allows(server.name()))
-                        .map(ServerView::qemu)
-                        .toList();
-        return Hardware.LEGACY
-                .withCpu(CpuIdentity.commonLevel(servers).map(CpuLevel::text))
+    static VmSpec withDevicesOf(VmSpec wish, VmSpec now) {
+        return DeviceIdentity.settle(wish, now, number -> Addresses.mac(wish.name(), number));
+    }
+
+    static VmSpec requireValidDevices(VmSpec spec, VmSpec now) {
+        var faults = DeviceIdentity.faults(spec, now);
+        if (!faults.isEmpty()) {
+            throw RequestBody.invalid(Problem.Code.INVALID_SPEC, faults);
+        }
+        return spec;
+    }
+
+    CommonCpuFlags flags(VmSpec spec) {
+        return new CommonCpuFlags(spec, servers(spec));
+    }
+
+    private static VmSpec settled(VmSpec wish, Hardware hardware, VmSpec now) {
+        return requireValidDevices(withDevicesOf(wish.withSettled(hardware), now), now);
+    }
+
+    /** The flags depend on the CPU model, which comes from {@code base} if the request omits it. */
+    private Hardware fresh(VmSpec spec, Hardware base) {
+        var fresh = Hardware.LEGACY
+                .withCpu(level(spec))
                 .withUuid(Optional.of(UUID.randomUUID().toString()))
                 .withGenerationId(Optional.of(UUID.randomUUID().toString()));
+        return fresh.withFlags(flags(spec.withHardware(spec.hardware().settled(base, fresh))).automatic());
+    }
+
+    private Optional<String> level(VmSpec spec) {
+        return CpuIdentity.commonLevel(servers(spec)).map(CpuLevel::text);
+    }
+
+    private List<Optional<Qemu>> servers(VmSpec spec) {
+        return reader.view().servers().stream()
+                .filter(server -> spec.placement().allows(server.name()))
+                .map(ServerView::qemu)
+                .toList();
     }
 }

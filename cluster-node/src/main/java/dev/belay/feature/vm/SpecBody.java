@@ -35,7 +35,7 @@ final class SpecBody {
      * Like {@link #specs}. A specification with every field was written by Belay, for a backup or
      * {@code vm show}, and describes an existing VM. That must not get the hardware of a new one.
      */
-    static Specs toCreate(HttpEntity.Strict body) {
+    static Specs toCreate(HttpEntity.Strict body, NewHardware hardware) {
         var specs = specs(body);
         var objects =
                 SpecParser.objects(
@@ -47,7 +47,7 @@ final class SpecBody {
             var spec = specs.all().get(k);
             all.add(
                     SpecFields.names().stream().allMatch(objects.get(k)::has)
-                            ? spec.withHardware(spec.hardware().withoutDefaults())
+                            ? hardware.forCopy(spec)
                             : spec);
         }
         return new Specs(all, specs.several());

@@ -42,7 +42,8 @@ final class SpecDifferences {
         var wish =
                 requested.withSettled(requested.hardware().settled(vm.hardware(), vm.hardware()));
         var made = vm.disks();
-        return wish.withScreen(wish.screen().or(vm::screen))
+        return NewHardware.withDevicesOf(wish, vm)
+                .withScreen(wish.screen().or(vm::screen))
                 .withDefaultVapicOf(vm)
                 .withDefaultRefresh(vm.cloudNetwork().refreshNetwork())
                 .withDisks(

@@ -10,6 +10,7 @@ import dev.belay.model.Fault;
 import dev.belay.model.Firmware;
 import dev.belay.model.Placement;
 import dev.belay.model.VmSpec;
+import dev.belay.spec.DeviceReader;
 import dev.belay.spec.LabelReader;
 import dev.belay.spec.SpecReader;
 import java.util.HashMap;
@@ -31,13 +32,14 @@ record SpecPatch(
         Optional<Integer> priority,
         Map<String, Integer> disks,
         Optional<Boolean> secureBoot2023,
+        List<String> bootOrder,
         UnaryOperator<VmSpec> labels) {
     private record Size(String disk, int sizeMiB) {}
 
     static SpecPatch read(HttpEntity.Strict body) {
         return RequestBody.read(
                 body,
-                "cpus, memoryMiB, priority, description, tags, after, apart or disks (name and sizeMiB)",
+                "cpus, memoryMiB, priority, description, tags, after, apart, bootOrder or disks (name and sizeMiB)",
                 SpecPatch::read);
     }
 
@@ -48,6 +50,10 @@ record SpecPatch(
                         SpecReader.MOST_DISKS,
                         element -> fields.object(element).map(SpecPatch::size))
                 .forEach(size -> sizes.put(size.disk(), size.sizeMiB()));
+        var bootOrder = DeviceReader.bootOrder(fields);
+        if (fields.has("bootOrder") && bootOrder.isEmpty() && !fields.faulty("bootOrder")) {
+            fields.fault("bootOrder", "name at least one disk or CD drive");
+        }
         return new SpecPatch(
                 number(fields, "cpus", 1, SpecReader.MOST_CPUS),
                 Optional.of(
@@ -60,6 +66,7 @@ record SpecPatch(
                 number(fields, "priority", 0, 1000),
                 sizes,
                 fields.flag("secureBoot2023"),
+                bootOrder,
                 labels(fields));
     }
 
@@ -106,6 +113,7 @@ record SpecPatch(
         }
         return labels.apply(spec)
                 .withSecureBoot2023(secureBoot2023.orElse(spec.secureBoot2023()))
+                .withBootOrder(bootOrder.isEmpty() ? spec.bootOrder() : bootOrder)
                 .withCpus(cpus.orElse(spec.cpus()))
                 .withMemoryMiB(memoryMiB.orElse(spec.memoryMiB()))
                 .withDisks(spec.disks().stream().map(this::resized).toList())

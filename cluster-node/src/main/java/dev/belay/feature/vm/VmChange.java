@@ -1,6 +1,7 @@
 package dev.belay.feature.vm;
 
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.fit.DeviceIdentity;
 import dev.belay.decision.vm.life.DiskGrowth;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.Vm;
@@ -22,6 +23,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -93,7 +95,9 @@ record VmChange(VmCreation creation) {
         if (!wish.after().equals(now.after())) {
             creation.refuseCircularOrder(wish, List.of());
         }
+        var warnings = DeviceIdentity.warnings(requested, wish, now);
         return examined(vm.vm(), wish)
+                .thenApply(make -> new VmCreation.Make(make.spec(), Stream.concat(warnings.stream(), make.warnings().stream()).toList()))
                 .thenCompose(make -> withMedia(vm, make))
                 .thenCompose(make -> withGrowth(vm, make))
                 .thenCompose(make ->

@@ -83,7 +83,7 @@ record VmCreation(
         boolean start = query.flag("start", true);
         boolean ifMissing = query.flag("ifMissing", false);
         var specs =
-                withImages(disks.known(SpecBody.toCreate((HttpEntity.Strict) request.entity())));
+                withImages(disks.known(SpecBody.toCreate((HttpEntity.Strict) request.entity(), new NewHardware(reader))));
         var theirs = caller.theirs(reader);
         specs.all().forEach(spec -> caller.mustBeAllowed(spec, Optional.empty(), theirs));
         disks.from().ifPresent(caller::mustBeFor);
@@ -320,6 +320,7 @@ record VmCreation(
                                 spec, Stream.concat(others, together.stream()), caller),
                         ResourceConflicts.warnings(spec, reader.vms()),
                         CloudInitReader.warnings(spec),
+                        new NewHardware(reader).flags(spec).warning().stream().toList(),
                         unknownPredecessors(spec, together),
                         ServerFit.warnings(spec, answers))
                 .flatMap(List::stream)

@@ -233,9 +233,9 @@ public final class VmResource {
     }
 
     private CompletionStage<HttpResponse> start(String name, HttpRequest request) {
-        Query.of(request);
+        var drive = Query.of(request, "bootFrom").text("bootFrom").map(Query::shown);
         refuseIfDiskIsLent(name(name));
-        return change(name, new VmInput.Start());
+        return change(name, drive.isPresent() ? new VmInput.StartFromCd(drive.get()) : new VmInput.Start());
     }
 
     /** Whoever overtakes this look is stopped by the lock on the disk's file (safety.md 21). */
@@ -369,6 +369,7 @@ public final class VmResource {
                             case VmInput.Create _,
                                     VmInput.CreateWithDisks _,
                                     VmInput.Revert _,
+                                    VmInput.StartFromCd _,
                                     VmInput.Delete _,
                                     VmInput.Switchover _ ->
                                     false;
@@ -410,7 +411,7 @@ public final class VmResource {
                     "Retrying is safe: applying the same specification again has no effect";
             case VmInput.Create _, VmInput.CreateWithDisks _ ->
                     "Retrying is safe: if the VM was created, the retry fails with 'name-taken'";
-            case VmInput.Start _ ->
+            case VmInput.Start _, VmInput.StartFromCd _ ->
                     "Retrying is safe: starting a VM that is already started has no effect";
             case VmInput.Stop _ ->
                     "Retrying is safe: stopping a VM that is already stopped has no effect";

@@ -3,6 +3,7 @@ package dev.belay.qemu.replica;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.CpuIdentity;
+import dev.belay.model.CpuFlags;
 import dev.belay.model.CpuLevel;
 import dev.belay.os.Sha256;
 import dev.belay.os.Tool;
@@ -17,12 +18,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** The accelerator and CPU that QEMU really gives a guest on this server. */
 public record GuestCpu(String accelerator, CpuIdentity identity) {
     /** QEMU's default model. */
     static final String BASE_MODEL = "qemu64";
+
+    /** The enlightenments of every Windows VM. */
+    static final String BASIC_HYPER_V = ",hv_relaxed=on,hv_vapic=on,hv_spinlocks=0x1fff,hv_time=on";
 
     private static final Path CPUS = Path.of("/proc/cpuinfo");
 
@@ -48,6 +53,36 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
      * vendor, and QEMU drops the features that the server lacks. Blocks.
      */
     public static GuestCpu of(QemuSettings settings) {
+        return from(probe(settings, settings.cpu()), model(settings.cpu(), serversOwn()));
+    }
+
+    /** Adds what only further probes reveal: the enlightenments and TSC scaling. Blocks. */
+    public GuestCpu withCapabilities(QemuSettings settings) {
+        boolean isKvm = accelerator.equals("kvm");
+        var flags = new ArrayList<>(identity.flags());
+        // Emulation ignores them. Only a clear refusal counts, because it keeps VMs off this server.
+        if (!isKvm || !refusesHyperV(settings)) {
+            flags.addAll(CpuFlags.HYPER_V);
+        }
+        // The probe asks for a lower rate, because KVM can imitate a higher one without scaling.
+        // With a configured rate, QEMU rejects a guest that has another.
+        boolean scales = isKvm
+                && identity.tscKhz() > 0
+                && !settings.cpu().contains("tsc-freq")
+                && probe(settings.withAccel("kvm"), BASE_MODEL + ",tsc-frequency=" + identity.tscKhz() / 2 * 1000).ok();
+        return new GuestCpu(accelerator, identity.withCapabilities(flags, scales));
+    }
+
+    private static boolean refusesHyperV(QemuSettings settings) {
+        var result = probe(settings, BASE_MODEL + BASIC_HYPER_V + enable(CpuFlags.HYPER_V));
+        return result.status() > 0 && result.output().matches("(?s).*Hyper-?V.*");
+    }
+
+    static String enable(List<String> flags) {
+        return flags.stream().map(flag -> "," + flag + "=on").collect(Collectors.joining());
+    }
+
+    private static Tool.Result probe(QemuSettings settings, String cpu) {
         var command =
                 new ArrayList<>(
                         List.of(
@@ -58,12 +93,10 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
                 List.of(
                         "-S -m 16 -nodefaults -no-user-config -display none -qmp stdio"
                                 .split(" ")));
-        if (!settings.cpu().isBlank()) {
-            command.addAll(List.of("-cpu", settings.cpu()));
+        if (!cpu.isBlank()) {
+            command.addAll(List.of("-cpu", cpu));
         }
-        return from(
-                Tool.run(settings.patience(), QUERIES, command),
-                model(settings.cpu(), serversOwn()));
+        return Tool.run(settings.patience(), QUERIES, command);
     }
 
     /**
@@ -119,7 +152,9 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
                         CpuLevel.highest(features),
                         features.isEmpty()
                                 ? ""
-                                : Sha256.hex(String.join(" ", features)).substring(0, 8)));
+                                : Sha256.hex(String.join(" ", features)).substring(0, 8),
+                        CpuFlags.ALL.stream().filter(features::contains).toList(),
+                        false));
     }
 
     static String model(String configured, String serversOwn) {

@@ -3,6 +3,7 @@ package dev.belay.qemu.replica;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.CardModel;
+import dev.belay.model.CpuFlags;
 import dev.belay.model.DiskBus;
 import dev.belay.model.DiskKind;
 import dev.belay.model.Epoch;
@@ -10,6 +11,7 @@ import dev.belay.model.Firmware;
 import dev.belay.model.GuestSystem;
 import dev.belay.model.Level;
 import dev.belay.model.RunRight;
+import dev.belay.model.Slots;
 import dev.belay.model.VmSpec;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.QemuSettings;
@@ -231,12 +233,12 @@ public final class QemuCommand {
                         .cpu()
                         .map(name -> GuestCpu.option(name, settings.cpu()) + ",enforce=on")
                         .orElse(settings.cpu());
-        if (spec.system() != GuestSystem.WINDOWS) {
-            return cpu;
-        }
-        // Windows is quicker when it knows that it is a guest.
-        return (cpu.isBlank() ? GuestCpu.BASE_MODEL : cpu)
-                + ",hv_relaxed=on,hv_vapic=on,hv_spinlocks=0x1fff,hv_time=on";
+        boolean isWindows = spec.system() == GuestSystem.WINDOWS;
+        var flags = spec.hardware().flags().stream()
+                .filter(flag -> isWindows || !CpuFlags.HYPER_V.contains(flag))
+                .toList();
+        var added = (isWindows ? GuestCpu.BASIC_HYPER_V : "") + GuestCpu.enable(flags);
+        return (cpu.isBlank() && !added.isEmpty() ? GuestCpu.BASE_MODEL : cpu) + added;
     }
 
     private static List<String> processor(QemuSettings settings, VmSpec spec) {
@@ -275,16 +277,16 @@ public final class QemuCommand {
 
     /** The controller of SATA disks and CD drives, and the latter. */
     private static void sata(VmSpec spec, List<String> line) {
-        if (sataDisks(spec, spec.disks().size()) + spec.cdroms().size() > 0) {
+        if (Slots.devices(spec).stream().anyMatch(device -> device.bus() == Slots.Bus.SATA)) {
             line.addAll(List.of("-device", "ich9-ahci,id=ahci0,addr=" + SATA_SLOT));
         }
-        int first = sataDisks(spec, spec.disks().size());
         for (var k = 0; k < spec.cdroms().size(); k++) {
-            drive(spec, k, first + k, line);
+            drive(spec, k, line);
         }
     }
 
-    private static void drive(VmSpec spec, int k, int port, List<String> line) {
+    private static void drive(VmSpec spec, int k, List<String> line) {
+        var drive = Slots.cdrom(spec, k);
         var medium = spec.cdroms().get(k).image().map(path -> medium(k, path));
         medium.ifPresent(node -> line.addAll(List.of("-blockdev", node.toString())));
         line.addAll(
@@ -293,13 +295,12 @@ public final class QemuCommand {
                         "ide-cd,id=%s%d,bus=ahci0.%d%s%s"
                                 .formatted(
                                         CD_DRIVE,
-                                        k,
-                                        port,
+ k,
+ drive.slotIn(spec),
                                         medium.map(node ->
                                                         ",drive=" + node.path("node-name").asText())
                                                 .orElse(""),
-                                        // The disk comes first; an empty one is passed over.
-                                        spec.boot().isEmpty() ? ",bootindex=" + (k + 1) : "")));
+                                        BootIndexes.option(spec, drive))));
     }
 
     /** The node of a medium in drive {@code k}. Another file has another name. */
@@ -307,12 +308,6 @@ public final class QemuCommand {
         var name = UUID.nameUUIDFromBytes(path.getBytes(StandardCharsets.UTF_8)).toString();
         // QEMU takes 31 characters.
         return readOnly("cd" + k + "." + name.substring(0, 23), path);
-    }
-
-    /** How many of the first {@code k} disks stand at the SATA controller. */
-    private static int sataDisks(VmSpec spec, int k) {
-        return (int)
-                spec.disks().stream().limit(k).filter(disk -> disk.bus() == DiskBus.SATA).count();
     }
 
     /** Several people may look at the same time. The mouse of such a tablet is where theirs is. */
@@ -379,7 +374,7 @@ public final class QemuCommand {
                                 + ",mac="
                                 + spec.nics().get(k).mac()
                                 + ",romfile=,addr="
-                                + slot(FIRST_NIC_SLOT + k)
+                                + slot(FIRST_NIC_SLOT + Slots.nic(spec, k).slotIn(spec))
                                 + (vhost ? PORTABLE_VHOST : "")));
     }
 
@@ -448,6 +443,7 @@ public final class QemuCommand {
             // The flash is part of the machine, and only the node uses the TPM's disk.
             return List.of();
         }
+        var disk = Slots.disk(spec, k);
         boolean isSata = spec.disks().get(k).bus() == DiskBus.SATA;
         return List.of(
                 "-device",
@@ -458,11 +454,11 @@ public final class QemuCommand {
                         + ",drive="
                         + vd(k)
                         + (isSata
-                                ? ",bus=ahci0." + sataDisks(spec, k)
-                                : ",addr=" + slot(FIRST_DISK_SLOT + k))
+                                ? ",bus=ahci0." + disk.slotIn(spec)
+                                : ",addr=" + slot(FIRST_DISK_SLOT + disk.slotIn(spec)))
                         + ",werror=stop,rerror="
                         + (hearsReadErrors(spec, k) ? "report" : "stop")
-                        + (k == 0 && spec.boot().isEmpty() ? ",bootindex=0" : ""));
+                        + BootIndexes.option(spec, disk));
     }
 
     /**

@@ -3,7 +3,9 @@ package dev.belay.feature.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.backup.BackupDirectory;
 import dev.belay.http.TestNode;
+import dev.belay.input.Addresses;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Firmware;
@@ -142,13 +144,65 @@ class HardwareApiTest {
         assertThat(send("PUT", WEB, WINDOWS + ", tpm: no").body().path("disks")).hasSize(1);
     }
 
+    @Test
+    void flagsAfterTheModelAreStoredAndStayUntilRemoved() {
+        var vm = create(", cpu: \"EPYC,+pdpe1gb,+ibpb\"");
+
+        assertThat(vm.path("cpu").asText()).isEqualTo("EPYC");
+        assertThat(send("PUT", WEB, "").body().path("cpuFlags")).map(JsonNode::asText).containsExactly("ibpb", "pdpe1gb");
+        assertThat(send("PUT", WEB, ", cpuFlags: none").body().has("cpuFlags")).isFalse();
+    }
+
+    @Test
+    void aNicKeepsItsMacAndSlotThroughFilesAndShownSpecifications() {
+        var mac = create(", nics: [{bridge: br0}, {bridge: br1}]").at("/nics/1/mac").asText();
+        var file = ", nics: [{bridge: br1}]";
+
+        var changed = send("PUT", WEB, file).body();
+
+        assertThat(changed.at("/nics/0/mac").asText()).isEqualTo(mac).isEqualTo(Addresses.mac(new VmName("web"), 1));
+        assertThat(changed.at("/nics/0/slot").asInt()).isEqualTo(1);
+        assertThat(send("POST", "/api/v1/vms?ifMissing=true", file).status()).isEqualTo(200);
+        assertThat(node.send("PUT", WEB, "application/json", changed.toString()).body().path("nics")).isEqualTo(changed.path("nics"));
+
+        var clone = SpecFields.of(node.admin.vms().getFirst().vm().spec());
+        BackupDirectory.rename(clone, "clone", false);
+        var nic = node.send("POST", "/api/v1/vms", "application/json", clone.toString()).body().at("/nics/0");
+        assertThat(nic.path("slot").asInt()).isEqualTo(1);
+        assertThat(nic.path("mac").asText()).hasSize(17).isNotEqualTo(mac);
+    }
+
+    @Test
+    void theBootOrderCanBeEditedAndAOneTimeBootIsForgottenAfterTheStart() {
+        create(", cdroms: [{name: rescue, image: /srv/rescue.iso}, {name: empty}]");
+
+        assertThat(node.send("PATCH", WEB, "application/yaml", "bootOrder: [empty]").body().path("bootOrder"))
+                .map(JsonNode::asText).containsExactly("empty", "root");
+        var before = node.admin.vms().getFirst().vm().spec();
+        assertThat(startFrom("empty").raw().body()).contains("with an ISO: rescue");
+        assertThat(startFrom("rescue").status()).isEqualTo(202);
+
+        assertThat(node.admin.vms().getFirst().vm().spec()).isEqualTo(before);
+        assertThat(startFrom("rescue").raw().body()).contains("must be stopped");
+        assertThat(node.send("PATCH", WEB, "application/yaml", "bootOrder: [root]").raw().body()).contains("stopped to change its boot order");
+    }
+
+    private TestNode.Answer startFrom(String drive) {
+        return node.send("POST", WEB + "/start?bootFrom=" + drive, "application/json", "");
+    }
+
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
             textBlock =
                     """
                     cpu: 4                                   | set the number of CPUs with cpus
-                    cpu: "qemu64,+vmx"                       | x86-64-v2
+                    cpu: "qemu64,+vmx"                       | unsupported CPU flag
+                    cpu: "qemu64,enforce=off"                | x86-64-v2
+                    cpuFlags: [invtsc]                       | md-clear
+                    bootOrder: [rot]                         | available: root
+                    nics: [{bridge: br0, slot: 4}]           | nics[0].slot
+                    cdroms: [{name: a, slot: 1}, {name: b, slot: 1}] | share slot 1
                     cpu: x86-64-v9                           | x86-64-v2
                     uuid: 1234                               | a UUID such as
                     timeZone: UTC                            | requires system: windows

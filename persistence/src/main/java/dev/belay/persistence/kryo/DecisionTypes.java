@@ -465,6 +465,8 @@ public final class DecisionTypes implements KryoTypes {
         registry.part(412, dev.belay.decision.server.ServerInput.LacksTold.class);
         registry.part(420, VmInput.Create.class);
         registry.part(421, VmInput.Start.class);
+        registry.part(499, VmInput.StartFromCd.class);
+        registry.since(4, VmInput.StartFromCd.class);
         registry.part(422, VmInput.Stop.class);
         registry.part(423, VmInput.Delete.class);
         registry.part(424, VmInput.Reserved.class);

@@ -36,7 +36,7 @@ public final class ModelTypes implements KryoTypes {
         registry.part(102, Epoch.class);
         registry.part(103, Incarnation.class);
         registry.part(104, RunRight.class);
-        registry.growing(105, UsualVm.SPEC, 11, 17, 25);
+        registry.growing(105, UsualVm.SPEC, 11, 17, 25, 28);
         registry.growing(106, UsualVm.DISK, 6, 7, 9);
         registry.growing(107, UsualVm.NIC, 3, 4, 7);
         registry.growing(108, UsualVm.BOOT, 3);
@@ -57,7 +57,7 @@ public final class ModelTypes implements KryoTypes {
         registry.part(123, Firmware.class);
         registry.part(124, CloudInit.class);
         registry.part(125, CloudNetwork.class);
-        registry.growing(126, Hardware.LEGACY, 6);
+        registry.growing(126, Hardware.LEGACY, 6, 6, 6, 7);
         registry.part(127, Ipv6.class);
         registry.part(128, Adopted.class);
         registry.part(129, Adopted.Driver.class);

@@ -3,6 +3,7 @@ package dev.belay.decision.vm.fit;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
 import dev.belay.decision.CpuIdentity;
+import dev.belay.decision.Qemu;
 import dev.belay.decision.QemuVersions;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
@@ -14,6 +15,7 @@ import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmSpec;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -113,6 +115,7 @@ public final class PairFit {
                                         : server,
                                 asked))
                 .or(() -> second(vm.spec(), purpose, here, server))
+                .or(() -> unsafeScaling(vm.spec(), purpose, view.servers(), here, server))
                 .or(() -> tooSick(vm, purpose, here, server))
                 .or(() ->
                         view.disarming()
@@ -265,11 +268,37 @@ public final class PairFit {
                             .formatted(other.accelerator(), first.name(), one.accelerator()));
         }
         // The guest has looked at its CPU once, and would go on with another one.
-        var there = CpuIdentity.parse(other.cpu());
         var here = CpuIdentity.parse(one.cpu());
+        var target = CpuIdentity.parse(other.cpu());
+        var there = isMigration ? target.receivingFrom(here) : target;
         return spec.hardware()
                 .cpu()
                 .map(cpu -> there.differenceFrom(here, first.name(), cpu))
-                .orElseGet(() -> there.differenceFrom(here, first.name()));
+                .orElseGet(() -> there.differenceFrom(here, first.name()))
+                .or(() -> there.lackingFlags(spec.hardware().flags()).map("lacks the VM's CPU flags "::concat));
+    }
+
+    /**
+     * A guest keeps its first TSC rate, but only servers' rates are compared. It must therefore not
+     * reach a server from which it could continue to one that cannot scale.
+     */
+    static Optional<Refusal> unsafeScaling(
+            VmSpec spec, PairPurpose purpose, Collection<ServerView> servers, ServerView source, ServerView target) {
+        if (purpose != PairPurpose.MIGRATION || spec.adopted().isPresent()) {
+            return Optional.empty();
+        }
+        var there = cpu(target);
+        return servers.stream()
+                .filter(_ -> there.scalesTsc() && !there.hasRateOf(cpu(source)))
+                .filter(server -> spec.placement().allows(server.name()))
+                .filter(server -> !cpu(server).scalesTsc() && cpu(server).hasRateOf(there))
+                .findFirst()
+                .map(server -> new Refusal(target.name(),
+                        "has another CPU clock rate (TSC), which %1$s shares but cannot scale, so a later move there would upset the guest's clock (exclude %1$s with placement.only)".formatted(server.name()),
+                        false));
+    }
+
+    private static CpuIdentity cpu(ServerView server) {
+        return CpuIdentity.parse(server.qemu().map(Qemu::cpu).orElse(CpuIdentity.DEFAULT_MODEL));
     }
 }

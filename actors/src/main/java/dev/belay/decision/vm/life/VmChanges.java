@@ -14,6 +14,7 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.BootOrder;
 import dev.belay.model.CdromSpec;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.PairPurpose;
@@ -167,6 +168,10 @@ final class VmChanges {
                         : "disks",
                 DiskGrowth.onlyGrows(now, wish));
         add(fields, "NICs", now.nics().equals(wish.nics()));
+        if (DiskGrowth.onlyGrows(now, wish) && now.nics().equals(wish.nics()) && drives(now).equals(drives(wish))) {
+            add(fields, "device slots", now.slots().equals(wish.slots()));
+            add(fields, "boot order", BootOrder.names(now).equals(BootOrder.names(wish)));
+        }
         add(fields, "kernel", now.boot().equals(wish.boot()));
         add(fields, "shutdown timeout", now.shutdown().seconds() == wish.shutdown().seconds());
         add(fields, "latency budget", now.latencyBudgetMillis().equals(wish.latencyBudgetMillis()));
@@ -176,6 +181,7 @@ final class VmChanges {
         var has = now.hardware();
         var wants = wish.hardware();
         add(fields, "CPU model", has.cpu().equals(wants.cpu()));
+        add(fields, "CPU flags", has.flags().equals(wants.flags()));
         add(fields, "UUID", has.uuid().equals(wants.uuid()));
         add(fields, "random number device", has.hasRng() == wants.hasRng());
         add(fields, "TPM", has.hasTpm() == wants.hasTpm());
@@ -196,6 +202,7 @@ final class VmChanges {
                         wish.withUnseenOf(now)
                                 .withPlacement(now.placement())
                                 .withCdroms(now.cdroms())
+                                .withBootOrder(now.bootOrder())
                                 .withDisks(now.disks()))) {
             fields.add("specification");
         }

@@ -20,9 +20,11 @@ import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.CdromSpec;
 import dev.belay.model.Desired;
 import dev.belay.model.RunRight;
 import java.util.List;
+import java.util.Optional;
 
 /** What a user's request does to a VM that exists. */
 final class VmRequests {
@@ -56,6 +58,7 @@ final class VmRequests {
             case VmInput.Start _ when state.vm().desired() == Desired.RUNNING ->
                     VmSteps.ignored("start already requested");
             case VmInput.Start _ -> start(new VmSteps(now, state));
+            case VmInput.StartFromCd(var drive) -> startFromCd(new VmSteps(now, state), drive);
             case VmInput.Stop(var kill) -> stop(state, new VmSteps(now, state), kill);
             case VmInput.Protect(var level) ->
                     VmLevels.protect(state, new VmSteps(now, state), level);
@@ -74,6 +77,32 @@ final class VmRequests {
         boolean stopped = steps.state() instanceof Stopped;
         steps.add(new VmEvent.DesireChanged(steps.now().at(), Desired.RUNNING, false));
         return (stopped ? VmPlacement.pursue(steps, List.of()) : steps).accepted();
+    }
+
+    private static Decision<VmEvent, VmAction> startFromCd(VmSteps steps, String drive) {
+        var spec = steps.vm().spec();
+        var once = spec.withBootOnce(Optional.of(drive));
+        if (once.equals(spec) && steps.vm().isWanted()) {
+            return VmSteps.ignored("start already requested");
+        }
+        if (spec.adopted().isPresent() || spec.boot().isPresent()) {
+            return new Rejected<>(Reason.UNSUPPORTED,
+                    "VM '%s' cannot boot from a CD drive, because %s".formatted(spec.name(),
+                            spec.adopted().isPresent()
+                                    ? "libvirt defines its boot order. Change it there"
+                                    : "it boots a kernel directly. Remove kernel and initrd first"));
+        }
+        var loaded = spec.cdroms().stream().filter(cdrom -> cdrom.image().isPresent()).map(CdromSpec::name).toList();
+        if (!loaded.contains(drive)) {
+            return new Rejected<>(Reason.CONFLICT,
+                    "VM '%1$s' has no ISO in a CD drive '%2$s' (drives with an ISO: %3$s). Insert one: belay vm insert %1$s <drive> <image>"
+                            .formatted(spec.name(), drive, loaded.isEmpty() ? "none" : String.join(", ", loaded)));
+        }
+        if (!(steps.state() instanceof Stopped)) {
+            return new Rejected<>(Reason.CONFLICT,
+                    "VM '%1$s' must be stopped to boot from a CD drive. Run belay vm stop %1$s --wait".formatted(spec.name()));
+        }
+        return start(steps.add(new VmEvent.SpecChanged(steps.now().at(), once)));
     }
 
     private static Decision<VmEvent, VmAction> stop(Present state, VmSteps steps, boolean kill) {

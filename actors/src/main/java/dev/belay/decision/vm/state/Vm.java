@@ -283,6 +283,10 @@ public record Vm(
         return withWish(wish.withSpec(other));
     }
 
+    Vm withoutBootOnce() {
+        return spec().bootOnce().isEmpty() ? this : withSpec(spec().withBootOnce(Optional.empty()));
+    }
+
     public Vm at(Level level) {
         return as(level).withSecond(second.withPursuit(Pursuit.NONE));
     }

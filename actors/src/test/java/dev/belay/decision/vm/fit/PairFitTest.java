@@ -34,7 +34,9 @@ import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.words.Explanation;
 import dev.belay.decision.vm.words.Explanation.Protection;
+import dev.belay.model.Hardware;
 import dev.belay.model.PairPurpose;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import java.util.List;
@@ -74,6 +76,34 @@ class PairFitTest {
 
     private static Qemu like(String machine, String accelerator, String cpu) {
         return new Qemu(QEMU.version(), machine, accelerator, cpu, Optional.empty());
+    }
+
+    private static ServerView withCpu(ServerName name, String details) {
+        return view(name, I1, 8192, like("pc", "kvm", "default; vendor GenuineIntel; " + details));
+    }
+
+    @Test
+    void onlyAMigrationToATargetThatScalesMayChangeTheClockRate() {
+        var spec = VmSpec.of(new VmName("web"), 64);
+        var slow = withCpu(ALPHA, "TSC 2100000 kHz");
+        var scaling = withCpu(BETA, "TSC 2400000 kHz; TSC scaling");
+        var fixed = withCpu(new ServerName("gamma"), "TSC 2400000 kHz");
+        var migration = PairPurpose.MIGRATION;
+
+        assertThat(PairFit.second(spec, migration, slow, scaling)).isEmpty();
+        assertThat(PairFit.second(spec, migration, scaling, slow)).isPresent();
+        assertThat(PairFit.second(spec, PairPurpose.LOCKSTEP, slow, scaling)).isPresent();
+        assertThat(PairFit.unsafeScaling(spec, migration, List.of(slow, scaling), slow, scaling)).isEmpty();
+        assertThat(PairFit.unsafeScaling(spec, migration, List.of(slow, scaling, fixed), slow, scaling).toString()).contains("gamma");
+    }
+
+    @Test
+    void aTargetNeedsTheVmsCpuFlags() {
+        var spec = VmSpec.of(new VmName("web"), 64).withHardware(Hardware.LEGACY.withFlags(List.of("pcid", "ssbd")));
+        var source = withCpu(ALPHA, "flags pcid ssbd md-clear");
+
+        assertThat(PairFit.second(spec, PairPurpose.MIGRATION, source, withCpu(BETA, "flags pcid ssbd"))).isEmpty();
+        assertThat(PairFit.second(spec, PairPurpose.MIGRATION, source, withCpu(BETA, "flags pcid")).toString()).contains("flags ssbd");
     }
 
     @Test

@@ -1,0 +1,54 @@
+package dev.belay.model;
+
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** The order in which the firmware tries a VM's disks and CD drives. */
+public final class BootOrder {
+    private BootOrder() {}
+
+    /** Returns the stored order, or else the first disk. It may name a detached disk. */
+    public static List<String> names(VmSpec spec) {
+        return spec.bootOrder().isEmpty()
+                ? Slots.disks(spec).limit(1).map(Slots.Device::id).toList()
+                : spec.bootOrder();
+    }
+
+    /** Returns the named devices and then the other CD drives; none if the VM boots a kernel. */
+    public static List<Slots.Device> devices(VmSpec spec) {
+        var listed = names(spec).stream().flatMap(name -> named(spec, name));
+        return spec.boot().isPresent()
+                ? List.of()
+                : Stream.concat(listed, Slots.cdroms(spec)).distinct().toList();
+    }
+
+    /** Returns the name of the first disk in the order, even if it is detached. */
+    public static Optional<String> diskName(VmSpec spec) {
+        return names(spec).stream().filter(name -> !isCdrom(spec, name)).findFirst();
+    }
+
+    /** Returns the first attached disk in the order. */
+    public static Optional<DiskSpec> disk(VmSpec spec) {
+        return names(spec).stream()
+                .flatMap(name -> spec.disks().stream().filter(disk -> disk.name().equals(name)))
+                .findFirst();
+    }
+
+    public static boolean isAttached(VmSpec spec, String name) {
+        return named(spec, name).findAny().isPresent();
+    }
+
+    /** Returns whether a CD drive has this name, and no disk does. */
+    public static boolean isCdrom(VmSpec spec, String name) {
+        return isAttached(spec, name) && Slots.disks(spec).noneMatch(disk -> disk.id().equals(name));
+    }
+
+    public static VmSpec withoutDetached(VmSpec spec) {
+        return spec.withBootOrder(spec.bootOrder().stream().filter(name -> isAttached(spec, name)).toList());
+    }
+
+    private static Stream<Slots.Device> named(VmSpec spec, String name) {
+        return Stream.concat(Slots.disks(spec), Slots.cdroms(spec)).filter(device -> device.id().equals(name));
+    }
+}

@@ -1,0 +1,92 @@
+package dev.belay.model;
+
+import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * Where a VM's disks, CD drives and NICs are plugged in. A device's default slot follows from its
+ * position in the specification, and {@link VmSpec#slots} holds the exceptions. Existing VMs depend
+ * on the defaults, so those never change.
+ */
+public final class Slots {
+    /** A group of devices that share slot numbers. */
+    public enum Bus {
+        VIRTIO(16),
+        SATA(6),
+        NIC(4);
+
+        private final int size;
+
+        Bus(int size) {
+            this.size = size;
+        }
+
+        public static Bus of(DiskBus bus) {
+            return bus == DiskBus.SATA ? SATA : VIRTIO;
+        }
+
+        public int size() {
+            return size;
+        }
+    }
+
+    /**
+     * A device that occupies a slot.
+     *
+     * @param list the list of the specification that has it at {@code index}
+     * @param id its name or MAC address
+     */
+    public record Device(String list, int index, String id, Bus bus, int defaultSlot) {
+        /** Returns its key in {@link VmSpec#slots}, which is its path in the specification. */
+        public String key() {
+            return list + "[" + index + "]";
+        }
+
+        public int slotIn(VmSpec spec) {
+            return spec.slots().getOrDefault(key(), defaultSlot);
+        }
+
+        public boolean isSameAs(Device other) {
+            return list.equals(other.list) && id.equals(other.id) && bus == other.bus;
+        }
+    }
+
+    private Slots() {}
+
+    public static Device disk(VmSpec spec, int index) {
+        var disk = spec.disks().get(index);
+        var bus = Bus.of(disk.bus());
+        return new Device(
+                "disks", index, disk.name(), bus, bus == Bus.SATA ? sataDisks(spec, index) : index);
+    }
+
+    public static Device cdrom(VmSpec spec, int index) {
+        int port = sataDisks(spec, spec.disks().size()) + index;
+        return new Device("cdroms", index, spec.cdroms().get(index).name(), Bus.SATA, port);
+    }
+
+    public static Device nic(VmSpec spec, int index) {
+        return new Device("nics", index, spec.nics().get(index).mac(), Bus.NIC, index);
+    }
+
+    /** Returns the disks that the guest sees. */
+    public static Stream<Device> disks(VmSpec spec) {
+        return IntStream.range(0, spec.disks().size())
+                .filter(k -> !spec.disks().get(k).isInternal())
+                .mapToObj(k -> disk(spec, k));
+    }
+
+    public static Stream<Device> cdroms(VmSpec spec) {
+        return IntStream.range(0, spec.cdroms().size()).mapToObj(k -> cdrom(spec, k));
+    }
+
+    public static List<Device> devices(VmSpec spec) {
+        var nics = IntStream.range(0, spec.nics().size()).mapToObj(k -> nic(spec, k));
+        return Stream.concat(Stream.concat(disks(spec), cdroms(spec)), nics).toList();
+    }
+
+    private static int sataDisks(VmSpec spec, int before) {
+        return (int) spec.disks().stream().limit(before).filter(disk -> disk.bus() == DiskBus.SATA).count();
+    }
+}

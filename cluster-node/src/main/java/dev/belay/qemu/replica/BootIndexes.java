@@ -1,0 +1,46 @@
+package dev.belay.qemu.replica;
+
+import dev.belay.model.BootOrder;
+import dev.belay.model.Slots;
+import dev.belay.model.VmSpec;
+import dev.belay.os.Waiting;
+import dev.belay.qemu.qmp.QmpClient;
+import java.time.Duration;
+import java.util.Optional;
+
+/** Passes a VM's boot order to the firmware. */
+public final class BootIndexes {
+    private BootIndexes() {}
+
+    /** Returns the option for a device; empty if the VM does not boot from it. */
+    static String option(VmSpec spec, Slots.Device device) {
+        if (!BootOrder.devices(spec).contains(device)) {
+            return "";
+        }
+        return ",bootindex=" + (once(spec).equals(Optional.of(device)) ? 0 : regular(spec, device));
+    }
+
+    /**
+     * Returns the drive of a one-time boot to its regular place, before the guest runs. QEMU hands
+     * the order to the firmware only at a reset, so this takes effect when the guest reboots.
+     */
+    public static void restoreAtNextReset(VmSpec spec, QmpClient qmp, Duration limit) {
+        once(spec).ifPresent(drive ->
+                Waiting.reply(qmp.execute("qom-set",
+                        QmpClient.arguments()
+                                .put("path", "/machine/peripheral/" + QemuCommand.CD_DRIVE + drive.index())
+                                .put("property", "bootindex")
+                                .put("value", regular(spec, drive)),
+                        limit)));
+    }
+
+    private static int regular(VmSpec spec, Slots.Device device) {
+        return BootOrder.devices(spec).indexOf(device) + (once(spec).isPresent() ? 1 : 0);
+    }
+
+    private static Optional<Slots.Device> once(VmSpec spec) {
+        return Slots.cdroms(spec)
+                .filter(drive -> spec.boot().isEmpty() && spec.bootOnce().equals(Optional.of(drive.id())))
+                .findFirst();
+    }
+}
