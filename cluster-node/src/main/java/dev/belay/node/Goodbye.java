@@ -1,5 +1,6 @@
 package dev.belay.node;
 
+import java.util.function.BooleanSupplier;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.LastVote;
 import dev.belay.decision.server.ServerInput;
@@ -8,7 +9,7 @@ import dev.belay.decision.vm.words.Departure;
 import dev.belay.entity.Reply;
 import dev.belay.model.ServerName;
 import dev.belay.os.Waiting;
-import dev.belay.replica.Replicas;
+import dev.belay.replica.Hypervisor;
 import dev.belay.server.ServerEntity;
 import dev.belay.server.ServerNode;
 import java.io.IOException;
@@ -39,8 +40,11 @@ import org.slf4j.LoggerFactory;
 final class Goodbye {
     private static final Logger LOG = LoggerFactory.getLogger(Goodbye.class);
 
-    /** These timeouts must add up to less than the stop timeout in belay-node.service. */
+    /** These timeouts must add up to less than the minimum of {@link ShutdownLimit}. */
     private static final Duration TO_MOVE = Duration.ofSeconds(90);
+
+    /** Migrations get more time until none has advanced for this long. */
+    private static final Duration STALLED = Duration.ofSeconds(30);
 
     /** A freshly booted server needs a few seconds to report which VMs it can accept. */
     private static final Duration TO_HEAR_OF_OTHERS = Duration.ofSeconds(15);
@@ -51,7 +55,7 @@ final class Goodbye {
     /** Time allowed for flushing the local disk copies. */
     private static final Duration TO_SYNC = Duration.ofSeconds(15);
 
-    /** Overall limit. systemd kills the process after 4 minutes. */
+    /** Overall limit, unless migrations take longer. */
     private static final Duration IN_ALL = Duration.ofSeconds(220);
 
     private static final long POLL_MILLIS = 100;
@@ -62,7 +66,7 @@ final class Goodbye {
     private final ServerName self;
     private final ClusterModel model;
     private final Wiring wiring;
-    private final Replicas replicas;
+    private final Hypervisor hypervisor;
     private final LastVote vote;
 
     /** Marks maintenance mode as entered for a shutdown, to be ended by the next boot at latest. */
@@ -73,10 +77,10 @@ final class Goodbye {
             ServerName self,
             ClusterModel model,
             Wiring wiring,
-            Replicas replicas,
+            Hypervisor hypervisor,
             LastVote vote,
             Path dataDir) {
-        this.replicas = replicas;
+        this.hypervisor = hypervisor;
         this.vote = vote;
         this.system = system;
         this.self = self;
@@ -91,10 +95,10 @@ final class Goodbye {
             ServerName self,
             ClusterModel model,
             Wiring wiring,
-            Replicas replicas,
+            Hypervisor hypervisor,
             LastVote vote,
             Path dataDir) {
-        var goodbye = new Goodbye(system, self, model, wiring, replicas, vote, dataDir);
+        var goodbye = new Goodbye(system, self, model, wiring, hypervisor, vote, dataDir);
         onShutdown(system, goodbye::say);
         Thread.ofVirtual().name("after-the-last-goodbye").start(goodbye::begin);
     }
@@ -177,7 +181,7 @@ final class Goodbye {
 
     private void keepCopies() {
         try {
-            replicas.keepCopies()
+            hypervisor.replicas().keepCopies()
                     .toCompletableFuture()
                     .get(TO_SYNC.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
@@ -199,9 +203,7 @@ final class Goodbye {
             if (!ask(new ServerInput.BeginMaintenance(restart))) {
                 return;
             }
-            Waiting.until(
-                    restart ? TO_RESTART : TO_MOVE,
-                    POLL_MILLIS,
+            BooleanSupplier isSettled =
                     () -> {
                         boolean mayHelp =
                                 model.view().isAnotherNew(self) && System.nanoTime() - heard < 0;
@@ -212,11 +214,29 @@ final class Goodbye {
                                                         && all.stream()
                                                                 .noneMatch(Departure::moves)))
                                 .isPresent();
-                    });
+                    };
+            if (!Waiting.until(restart ? TO_RESTART : TO_MOVE, POLL_MILLIS, isSettled) && !restart) {
+                awaitAdvancingMigrations(isSettled);
+            }
             if (departures().filter(List::isEmpty).isPresent()) {
                 return;
             }
             LOG.info("VMs still on this server: {}", departures());
+        }
+    }
+
+    private void awaitAdvancingMigrations(BooleanSupplier isSettled) {
+        long end = System.nanoTime() + ShutdownLimit.ofThisMachine().extension().toNanos();
+        BooleanSupplier isOver = () -> System.nanoTime() - end >= 0 || isSettled.getAsBoolean();
+        var before = hypervisor.look().transfers();
+        while (!Waiting.until(STALLED, POLL_MILLIS, isOver)) {
+            var now = hypervisor.look().transfers();
+            if (now.equals(before)) {
+                return;
+            }
+            now.forEach((vm, transfer) ->
+                    LOG.warn("delaying shutdown while {} migrates.{}", vm, transfer.sentence()));
+            before = now;
         }
     }
 

@@ -398,7 +398,7 @@ public final class RunningNode {
                                 settings.self().name(),
                                 model,
                                 wiring,
-                                parts.hypervisor().replicas(),
+                                parts.hypervisor(),
                                 vote,
                                 settings.dataDir()),
                 () -> Goodbye.prepare(system, vote));

@@ -9,7 +9,7 @@ record LabFaults(LabHandle lab) {
     private static final long SHORTEST_FLAP_MILLIS = 100;
 
     /** The same time as the TimeoutStopSec of belay-node.service. */
-    private static final Duration SHUTDOWN = Duration.ofMinutes(4);
+    private static final Duration SHUTDOWN = Duration.ofMinutes(28);
 
     /**
      * Cuts a node's power: its links drop first, silently, then everything that runs there gets

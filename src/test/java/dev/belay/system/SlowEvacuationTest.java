@@ -1,0 +1,39 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.lab.TestVm;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** A slow link stands in for guests with much memory. */
+@Tag("failover")
+class SlowEvacuationTest {
+    @RegisterExtension static final LabExtension LAB = new LabExtension("slowevac", options -> options);
+
+    @Test
+    void aShutdownWaitsWhileAMigrationAdvances() {
+        var lab = LAB.lab();
+        var cluster = new Cluster(lab);
+        var guest = cluster.create("web", TestVm.Disk.EPHEMERAL);
+        var boot = guest.bootId().orElseThrow();
+        var server = cluster.server("web");
+        lab.slow(server, 3);
+
+        var shutdown = CompletableFuture.runAsync(() -> lab.shutDown(server));
+        await().atMost(Duration.ofMinutes(5))
+                .failFast(shutdown::isDone)
+                .until(() -> Files.readString(lab.log(server)).contains("while web migrates. Done"));
+        lab.heal(server);
+        shutdown.join();
+
+        assertThat(cluster.server("web")).isEqualTo(cluster.other(server));
+        cluster.awaitAnswer(guest);
+        assertThat(guest.bootId()).contains(boot);
+    }
+}
