@@ -19,7 +19,7 @@ import picocli.CommandLine.Spec;
         name = "disk",
         mixinStandardHelpOptions = true,
         description = {
-            "Measure Belay's disk paths beside plain QEMU, and the time back to PROTECTED after a power cut.",
+            "Measure Belay's disk paths beside plain QEMU, the time back to PROTECTED after a power cut, the first mirror of a disk with many holes, and the node's heap during 50 resyncs.",
             "Takes about ten minutes, and twice the largest --gib of free space. Run it on an idle machine."
         })
 final class DiskBench implements Callable<Integer> {
@@ -47,7 +47,7 @@ final class DiskBench implements Callable<Integer> {
             description = "Amounts of data for the power cuts (default: ${DEFAULT-VALUE}).")
     private List<Integer> gib = List.of();
 
-    @Option(names = "--only", paramLabel = "io|resync", description = "Run only this part.")
+    @Option(names = "--only", paramLabel = "io|resync|holes|heap", description = "Run only this part.")
     private String only = "";
 
     @Option(names = "--json", description = "Print the results as JSON.")
@@ -61,27 +61,41 @@ final class DiskBench implements Callable<Integer> {
         require(
                 gib.stream().allMatch(size -> size >= 1 && size <= MOST_GIB),
                 "--gib must be from 1 to " + MOST_GIB);
-        require(only.matches("|io|resync"), "--only must be io or resync");
+        require(only.matches("|io|resync|holes|heap"), "--only must be io, resync, holes or heap");
         require(Files.isDirectory(directory), "--dir must be an existing directory");
         // The log goes to standard output, where it would break the JSON.
         System.setProperty("belay.log.level", "OFF");
         var progress = new Elapsed(System.err);
         var out = spec.commandLine().getOut();
         var results = new LinkedHashMap<String, Object>();
-        if (!only.equals("resync")) {
+        if (includes("io")) {
             var speed = DiskSpeed.measure(directory, runs, progress);
             results.put("io", speed);
             out.print(json ? "" : speed.table() + "\n\n");
             out.flush();
         }
-        if (!only.equals("io")) {
+        if (includes("resync")) {
             var times = ResyncTime.measure(gib, progress);
             results.put("resync", times);
-            out.print(json ? "" : ResyncTime.table(times));
+            out.print(json ? "" : ResyncTime.table(times) + "\n\n");
+        }
+        if (includes("holes")) {
+            var mirror = FirstMirror.measure(progress);
+            results.put("holes", mirror);
+            out.print(json ? "" : mirror.table() + "\n\n");
+        }
+        if (includes("heap")) {
+            var heaps = ResyncHeap.measure(progress);
+            results.put("heap", heaps);
+            out.print(json ? "" : ResyncHeap.table(heaps));
         }
         out.println(json ? new ObjectMapper().writeValueAsString(results) : "");
         out.flush();
         return 0;
+    }
+
+    private boolean includes(String part) {
+        return only.isEmpty() || only.equals(part);
     }
 
     private void require(boolean holds, String otherwise) {

@@ -1,0 +1,55 @@
+package dev.belay.bench;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.lab.Lab;
+import dev.belay.lab.LabException;
+import dev.belay.os.Waiting;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.function.Predicate;
+
+/** VMs with one mirrored disk and nothing to boot, so that only their syncs load the machine. */
+record IdleVms(Lab lab) {
+    private static final Duration PATIENCE = Duration.ofMinutes(30);
+    private static final long POLL_MILLIS = 250;
+
+    void create(String name, long diskMib) {
+        var spec = new ObjectMapper().createObjectNode().put("name", name).put("memoryMiB", 32);
+        spec.putObject("placement").putArray("prefer").add(lab.servers().getFirst());
+        spec.putArray("disks")
+                .addObject()
+                .put("name", "data")
+                .put("kind", "mirrored")
+                .put("sizeMiB", diskMib);
+        lab.vm(name, _ -> spec);
+    }
+
+    Path disk(String server, String vm) {
+        return lab.disks(server).resolve("legs").resolve(vm).resolve("data.raw");
+    }
+
+    void awaitProtected(int count) {
+        await(count, "be protected", vm -> vm.path("protection").asText().equals("PROTECTED"));
+    }
+
+    void awaitAloneOn(String server, int count) {
+        await(
+                count,
+                "run alone on " + server,
+                vm ->
+                        vm.path("state").asText().equals("Running")
+                                && vm.path("primary").asText().equals(server)
+                                && vm.path("secondary").isNull());
+    }
+
+    private void await(int count, String what, Predicate<JsonNode> condition) {
+        if (!Waiting.until(PATIENCE, POLL_MILLIS, () -> matching(condition) == count)) {
+            throw new LabException("timed out waiting for %d VMs to %s".formatted(count, what));
+        }
+    }
+
+    private long matching(Predicate<JsonNode> condition) {
+        return lab.get("/api/v1/vms").orElseThrow().valueStream().filter(condition).count();
+    }
+}
