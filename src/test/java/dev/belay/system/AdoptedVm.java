@@ -5,6 +5,8 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.lab.PartFault;
 import dev.belay.programs.LibvirtServer;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /** A VM from {@code virt-install} on alpha, and what its administrator does with it. */
 record AdoptedVm(Cluster cluster, String name, Guest guest) {
@@ -79,13 +81,30 @@ record AdoptedVm(Cluster cluster, String name, Guest guest) {
         awaitProtected();
     }
 
+    /** Migrates the VM while its administrator keeps resuming it on the source. */
     void migrate() {
-        var to = cluster.other(cluster.server(name));
+        var from = cluster.server(name);
+        var to = cluster.other(from);
+        var answers = new StringBuffer();
         client().goesOn(() -> {
-            client().call("/move?to=" + to);
-            awaitShown("\"primary\":\"" + to);
+            var isDone = new AtomicBoolean();
+            var resumes =
+                    CompletableFuture.runAsync(() -> {
+                        while (!isDone.get()) {
+                            answers.append(on(from).attempt("yes resume %s | head -n 2000 | virsh 2>&1 | grep -oE 'already running|resumed|not finalized|still in use' | uniq".formatted(name)).output());
+                        }
+                    });
+            try {
+                client().call("/move?to=" + to);
+                awaitShown("\"primary\":\"" + to);
+            } finally {
+                isDone.set(true);
+                resumes.join();
+            }
         });
         awaitProtected();
+        // Dropping the mirror may pause the guest earlier, when resuming it is harmless.
+        assertThat(answers).contains("already running").doesNotContainPattern("(?s)(not finalized|still in use).*resumed");
         assertThat(virsh(to, "domstate")).isEqualTo("running");
     }
 
@@ -108,6 +127,15 @@ record AdoptedVm(Cluster cluster, String name, Guest guest) {
         });
         cluster.repair(server);
         awaitProtected();
+    }
+
+    /** Deletes it, and defines it on alpha from the file that Belay saves. */
+    void deleteAndDefine() {
+        var files = "/var/lib/libvirt/belay/" + virsh("alpha", "domuuid");
+        belay("alpha", "stop --wait");
+        cluster.delete(name);
+        await().atMost(Cluster.PATIENCE).until(() -> on("alpha").attempt("test ! -e " + files + ".claim").ok());
+        on("alpha").run("virsh define " + files + ".removed.xml");
     }
 
     /** Releases it on the server that never had its original files, and boots it there. */

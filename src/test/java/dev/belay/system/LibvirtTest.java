@@ -44,6 +44,12 @@ class LibvirtTest {
         assertThat(vm.refusal("alpha", "adopt --mirror")).contains("virsh shutdown web");
         vm.shutDownInLibvirt("alpha");
 
+        // The state's header then demands a newer libtpms.
+        var state = "/var/lib/libvirt/swtpm/%s/tpm2/tpm2-00.permall".formatted(vm.virsh("alpha", "domuuid"));
+        alpha.run("cp %1$s /tmp/tpm; printf '\\11' | dd of=%1$s bs=1 seek=23 conv=notrunc".formatted(state));
+        assertThat(vm.refusal("alpha", "adopt --mirror --check")).contains("cannot load the TPM state", "version");
+        alpha.run("cp /tmp/tpm " + state);
+
         vm.belay("alpha", "adopt --mirror");
         vm.start();
         assertThat(cluster.vm("web").path("level").asText()).isEqualTo("COMPONENT");
@@ -57,6 +63,14 @@ class LibvirtTest {
         tpm.assertUnsealed();
         assertThat(vm.refusal("alpha", "protect --level system")).contains("belay vm import");
         assertThat(vm.refusal("alpha", "release")).contains("not stopped");
+
+        var lines = vm.guest().lines();
+        vm.deleteAndDefine();
+        assertThat(vm.refusal("alpha", "adopt --mirror --name other")).contains("'web' left", "--with-old-disks=e");
+        assertThat(vm.belay("alpha", "adopt --mirror --with-original-disks --check")).contains("can be adopted");
+        vm.belay("alpha", "adopt --with-old-disks --mirror");
+        vm.start();
+        assertThat(vm.guest().lines()).isEqualTo(lines);
 
         vm.belay("alpha", "stop --wait");
         alpha.run("virt-xml web --edit --disk source.file=/tmp/moved");
@@ -146,6 +160,36 @@ class LibvirtTest {
         }
         vm.awaitProtected();
         cluster.delete("app");
+    }
+
+    @Test
+    void theTrialFindsAMissingBlockDriverAndIsMarkedForOtherHooks() {
+        alpha.run(
+                """
+                mkdir -p /etc/libvirt/hooks
+                cat >/etc/libvirt/hooks/qemu <<'END'
+                #!/bin/sh
+                if grep -q '<belay:start .*trial="yes"'; then echo "trial $2"; else echo "real $2"; fi >>/tmp/hook-$1
+                END
+                cat >/usr/bin/limited-qemu <<'END'
+                #!/bin/sh
+                case $* in *quorum,*) echo "Driver 'quorum' is not whitelisted" >&2; exit 1 ;; esac
+                exec /usr/bin/qemu-system-x86_64 "$@"
+                END
+                chmod +x /etc/libvirt/hooks/qemu /usr/bin/limited-qemu
+                """);
+        try {
+            var vm = AdoptedVm.install(cluster, "erp", LAB.lab().sharedFolder(), "--xml ./devices/emulator=/usr/bin/limited-qemu");
+            vm.on("bravo").run("ln -s qemu-system-x86_64 /usr/bin/limited-qemu");
+            assertThat(vm.belay("alpha", "adopt --check")).contains("hook /etc/libvirt/hooks/qemu ");
+            assertThat(vm.refusal("alpha", "adopt --mirror")).contains("'quorum'", "belay vm import");
+
+            vm.belay("alpha", "adopt");
+            assertThat(alpha.run("cat /tmp/hook-erp")).contains("trial prepare", "trial release").doesNotContain("real");
+            cluster.delete("erp");
+        } finally {
+            alpha.run("rm /etc/libvirt/hooks/qemu");
+        }
     }
 
     @Test

@@ -6,6 +6,7 @@ import dev.belay.cli.common.Session;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.util.Optional;
+import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -35,6 +36,8 @@ final class AdoptionCommands {
                         "Copy the disks and replicate them to a second server, for level component")
         private boolean mirror;
 
+        @ArgGroup private Disks disks = new Disks();
+
         @Option(names = "--check", description = "Only check whether the VM can be adopted")
         private boolean check;
 
@@ -42,6 +45,7 @@ final class AdoptionCommands {
         public Integer call() {
             var body =
                     ApiClient.MAPPER.createObjectNode().put("domain", domain).put("mirror", mirror);
+            (disks.original ? Optional.of("original") : disks.old).ifPresent(choice -> body.put("disks", choice));
             takeName().ifPresent(name -> body.put("name", name));
             return run(session ->
                     finish(
@@ -53,6 +57,22 @@ final class AdoptionCommands {
                                             Optional.of(ApiClient.Content.json(body))),
                             domain));
         }
+    }
+
+    /** Which data a VM gets that was adopted before. */
+    static final class Disks {
+        @Option(
+                names = "--with-old-disks",
+                arity = "0..1",
+                fallbackValue = "kept",
+                paramLabel = "e<N>",
+                description = "Continue with the disks that Belay kept when this VM was deleted. If there are several sets, select one by its latest epoch")
+        private Optional<String> old = Optional.empty();
+
+        @Option(
+                names = "--with-original-disks",
+                description = "Use the files in the libvirt definition, even if Belay has newer disks")
+        private boolean original;
     }
 
     @Command(

@@ -67,7 +67,7 @@ record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Re
         var wish =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
-                        "domain, and optionally name and mirror",
+                        "domain, and optionally name, mirror and disks",
                         fields ->
                                 new Adoption.Request(
                                         fields.required(
@@ -76,6 +76,7 @@ record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Re
                                                 "the VM's name in libvirt"),
                                         fields.text("name", MAX_NAME).map(VmResource::name),
                                         fields.flag("mirror", false),
+                                        fields.text("disks", MAX_NAME).map(AdoptionResource::diskChoice),
                                         dryRun));
         api.reader()
                 .versionRefusal(SINCE)
@@ -88,6 +89,16 @@ record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Re
                         (dryRun ? "Check " : "Adopt ") + Fields.shown(wish.domain()),
                         Optional.empty(),
                         job -> new Adoption(job, wish).run()));
+    }
+
+    private static String diskChoice(String text) {
+        if (!text.matches("original|kept|e[0-9]{1,18}")) {
+            throw new ProblemException(
+                    Problem.Code.INVALID_PARAMETER,
+                    "'%s' does not select any disks.".formatted(Fields.shown(text)) + VmResource.UNCHANGED,
+                    "Use original, kept, or an epoch such as e7.");
+        }
+        return text;
     }
 
     private interface VmWork {
@@ -141,7 +152,7 @@ record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Re
                             }
                             try {
                                 var vms = new VmCreator(api, caller);
-                                new Job(api, vms::refuseConflicts, vms::request, files, started)
+                                new Job(api, vms::refuseConflicts, vms::request, vms::orphanedDisks, files, started)
                                         .run(work);
                             } finally {
                                 JOBS.release();

@@ -3,7 +3,9 @@ package dev.belay.foreign.libvirt;
 import dev.belay.admin.ClusterReader;
 import dev.belay.foreign.disk.Staging;
 import dev.belay.model.VmSpec;
+import dev.belay.qemu.TrialTpm;
 import dev.belay.qemu.libvirt.DomainSync;
+import dev.belay.qemu.libvirt.TrialStart;
 import dev.belay.qemu.replica.LibvirtGuest;
 import java.util.HashMap;
 import java.util.Map;
@@ -16,8 +18,13 @@ public final class AdoptedVms {
     public static Runnable sync(ClusterReader reader, Staging staging) {
         return new DomainSync(
                         () -> byUuid(reader),
-                        vm -> LibvirtGuest.exists(staging.settings().runDir(), vm))
+                        vm -> LibvirtGuest.exists(staging.settings().runDir(), vm),
+                        trialTpm(staging))
                 ::run;
+    }
+
+    static TrialStart.Tpm trialTpm(Staging staging) {
+        return (spec, socket) -> TrialTpm.listen(staging.settings(), spec, socket);
     }
 
     static Map<String, VmSpec> byUuid(ClusterReader reader) {

@@ -9,9 +9,11 @@ import dev.belay.model.VmSpec;
 import dev.belay.os.Directories;
 import dev.belay.os.Tool;
 import dev.belay.os.Waiting;
+import dev.belay.qemu.TrialTpm;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.libvirt.Definition;
 import dev.belay.qemu.libvirt.Domain;
+import dev.belay.qemu.libvirt.Hook;
 import dev.belay.qemu.libvirt.TrialStart;
 import dev.belay.qemu.libvirt.Virsh;
 import java.io.IOException;
@@ -26,7 +28,7 @@ import java.util.Set;
  * read. Blocks.
  */
 public record Adoption(Job job, Adoption.Request request) {
-    public record Request(String domain, Optional<VmName> name, boolean mirror, boolean dryRun) {}
+    public record Request(String domain, Optional<VmName> name, boolean mirror, Optional<String> disks, boolean dryRun) {}
 
     public String run() throws IOException {
         var virsh = Virsh.local();
@@ -38,27 +40,36 @@ public record Adoption(Job job, Adoption.Request request) {
         }
         var definition = virsh.definition(request.domain());
         try (var domain = Domain.lock(definition.uuid())) {
-            var spec = describe(virsh, definition);
+            var described = describe(virsh, definition);
+            var earlier = new DiskChoice(job, request.disks()).resolve(domain, described);
+            var disks = new DiskTransfer(job);
+            var spec = disks.planned(described, request.mirror(), earlier);
             job.refuseConflicts().accept(spec);
             job.requireFit(DiskTransfer.withEmptyCopies(spec));
             warnOfLocalDisks(spec);
-            var disks = new DiskTransfer(job);
-            disks.requireSpace(spec.disks(), job.staging().settings().disksDir());
+            warnOfTrialLimits(virsh, definition);
+            if (earlier.isEmpty()) {
+                disks.requireSpace(spec.disks(), job.staging().settings().disksDir());
+                requireLoadableTpm(spec);
+            } else if (spec.mirroredDisks().size() != earlier.get().originals().size()) {
+                throw earlier.get().otherDisks();
+            }
             if (request.dryRun()) {
                 return "%s can be adopted as %s at level %s. Nothing was changed."
                         .formatted(request.domain(), spec.name(), level(spec));
             }
-            adopt(domain, spec, disks);
+            adopt(domain, spec, disks, earlier);
+            boolean isMirrored = DiskTransfer.mirrorsGuestDisks(spec);
             job.warn(
                     "libvirt's own backups and snapshots do not work on an adopted VM. "
-                            + (request.mirror()
+                            + (isMirrored
                                     ? "Use belay vm backup."
                                     : "Back it up on the storage or in the guest."));
             return "%1$s is adopted at level %2$s and is stopped.%3$s Start it with: belay vm start %1$s"
                     .formatted(
                             spec.name(),
                             level(spec),
-                            request.mirror()
+                            isMirrored
                                     ? " Belay uses copies of its disks; the original files are no longer updated."
                                     : "");
         }
@@ -73,7 +84,7 @@ public record Adoption(Job job, Adoption.Request request) {
                 request.name()
                         .or(() -> Mapping.nameFor(definition.name()))
                         .orElseThrow(() -> Job.refusal("Choose a name for the VM with --name."));
-        if (job.api().reader().vms().stream().anyMatch(vm -> vm.vm().spec().name().equals(name))) {
+        if (job.hasVm(name)) {
             throw Job.refusal(
                     "Belay already has a VM named '%s'. Choose another name with --name."
                             .formatted(name));
@@ -87,7 +98,26 @@ public record Adoption(Job job, Adoption.Request request) {
             throw Job.refusal(
                     "The disks of a Xen guest cannot be mirrored. Move them to shared storage, and omit --mirror.");
         }
-        return new DiskTransfer(job).planned(spec, request.mirror());
+        return spec;
+    }
+
+    private void requireLoadableTpm(VmSpec spec) throws IOException {
+        for (var disk : spec.disks()) {
+            if (disk.isTpm()) {
+                TrialTpm.requireLoads(job.staging().settings(), spec, DiskTransfer.file(disk));
+            }
+        }
+    }
+
+    private void warnOfTrialLimits(Virsh virsh, Definition definition) {
+        for (var hook : new Hook(virsh).others()) {
+            job.warn(
+                    "libvirt also runs the hook %s for Belay's trial starts, even while the VM runs on another server. If it claims a route or volume, make it exit when its input contains trial=\"yes\". See docs/libvirt.md."
+                            .formatted(hook));
+        }
+        if (definition.usesHugePages()) {
+            job.warn("The VM uses huge pages, which Belay does not check. Reserve enough on each server, or it cannot fail over.");
+        }
     }
 
     /** Another server may have an old file at the same path, which passes all checks. */
@@ -123,18 +153,18 @@ public record Adoption(Job job, Adoption.Request request) {
         }
     }
 
-    private void adopt(Domain domain, VmSpec spec, DiskTransfer disks) throws IOException {
+    private void adopt(Domain domain, VmSpec spec, DiskTransfer disks, Optional<EarlierDisks> earlier) throws IOException {
         var directory = job.staging().reserve();
         boolean mayExist = false;
         try {
             domain.claim(spec, false);
-            TrialStart.run(domain, spec);
+            TrialStart.run(domain, spec, AdoptedVms.trialTpm(job.staging()));
             // Somebody may have started it before the hook took effect.
             requireAtRest(Virsh.local());
-            var copied = disks.copyIn(spec, directory);
+            var creation = earlier.isPresent() ? earlier.get().create(spec) : new VmInput.Create(disks.copyIn(spec, directory), false);
             job.progress().ignoreCancel();
             mayExist = true;
-            Waiting.reply(job.request().apply(spec.name(), new VmInput.Create(copied, false)));
+            Waiting.reply(job.request().apply(spec.name(), creation));
             job.awaitView(spec.adopted().orElseThrow().uuid(), true);
         } finally {
             job.staging().release(directory);

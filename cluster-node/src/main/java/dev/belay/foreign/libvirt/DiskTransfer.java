@@ -6,7 +6,9 @@ import dev.belay.model.DiskSpec;
 import dev.belay.model.Level;
 import dev.belay.model.VmSpec;
 import dev.belay.os.DurableFile;
-import dev.belay.qemu.backup.ImageSaving;
+import dev.belay.os.LongTool;
+import dev.belay.os.Waiting;
+import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.ImportedDisks;
 import dev.belay.qemu.disk.QemuImg;
@@ -16,16 +18,21 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /** Copies disks between libvirt's files and Belay's mirrored disks. Blocks. */
 record DiskTransfer(Job job) {
     /** The cluster log and running guests may use the same file system. */
     private static final long RESERVED = 256 * QemuImg.MIB;
 
-    /** Decides which disks are mirrored, and measures them. They still have libvirt's paths. */
-    VmSpec planned(VmSpec spec, boolean mirror) {
-        var disks = spec.disks().stream().map(disk -> planned(disk, mirror)).toList();
-        return withFlashBytes(spec, spec.flash().map(k -> images().size(disks.get(k))).orElse(0L))
+    /** Decides which disks are mirrored, and measures them. New ones still have libvirt's paths. */
+    VmSpec planned(VmSpec spec, boolean mirror, Optional<EarlierDisks> earlier) {
+        var disks =
+                spec.disks().stream()
+                        .map(disk -> earlier.flatMap(old -> old.replacing(disk)).orElseGet(() -> planned(disk, mirror)))
+                        .toList();
+        long flashBytes = spec.flash().map(k -> images().size(planned(spec.disks().get(k), false))).orElse(0L);
+        return withFlashBytes(spec, flashBytes)
                 .withDisks(disks)
                 .at(
                         disks.stream().allMatch(DiskTransfer::isMirrored)
@@ -100,45 +107,66 @@ record DiskTransfer(Job job) {
     /** Copies the mirrored disks, and returns the VM that starts from those copies. */
     VmSpec copyIn(VmSpec spec, Path directory) throws IOException {
         var disks = new ArrayList<>(spec.disks());
-        for (int k : spec.mirroredDisks()) {
-            var disk = disks.get(k);
-            var copy = directory.resolve(ImportedDisks.fileName(spec.name(), disk));
-            if (disk.isTpm()) {
-                DurableFile.writeSecret(copy, TpmSlots.image(Files.readAllBytes(file(disk))));
-            } else {
-                copy(spec, k, copy, "raw");
+        queued("adoption", spec, () -> {
+            // Other jobs may have used the space meanwhile.
+            requireSpace(disks, job.staging().settings().disksDir());
+            for (int k : spec.mirroredDisks()) {
+                disks.set(k, copyIn(spec, k, directory));
             }
-            disks.set(k, disk.withPath(copy.toString()).withFormat("raw"));
-        }
+        });
         return spec.withDisks(disks);
+    }
+
+    private DiskSpec copyIn(VmSpec spec, int k, Path directory) throws IOException {
+        var disk = spec.disks().get(k);
+        var copy = directory.resolve(ImportedDisks.fileName(spec.name(), disk));
+        if (disk.isTpm()) {
+            DurableFile.writeSecret(copy, TpmSlots.image(Files.readAllBytes(file(disk))));
+        } else {
+            copy(spec, k, copy, "raw");
+        }
+        return disk.withPath(copy.toString()).withFormat("raw");
     }
 
     /** Writes disk {@code k}, from its path, to a new file that only root can read. */
     void copy(VmSpec spec, int k, Path to, String format) throws IOException {
         var disk = spec.disks().get(k);
-        long total = Math.max(1, spec.disks().stream().mapToLong(DiskSpec::sizeMiB).sum());
-        long before = spec.disks().stream().limit(k).mapToLong(DiskSpec::sizeMiB).sum();
+        long total = bytes(spec.disks());
+        long before = bytes(spec.disks().subList(0, k));
+        long size = bytes(List.of(disk));
         DurableFile.writeSecret(to, new byte[0]);
-        new ImageSaving(job.staging().settings())
-                .convert(
-                        List.of(
-                                "-t",
-                                DiskFiles.bypassesCache(to) ? "none" : "writeback",
-                                "-f",
-                                disk.format(),
-                                "-O",
-                                format,
-                                file(disk).toString(),
-                                to.toString()),
-                        percent ->
-                                job.progress()
-                                        .percent(
-                                                (int)
-                                                        ((100 * before
-                                                                        + (long) percent
-                                                                                * disk.sizeMiB())
-                                                                / total)));
+        var command = new ArrayList<>(List.of("nice", job.staging().settings().img().toString(), "convert", "-p"));
+        command.addAll(List.of("-t", DiskFiles.bypassesCache(to) ? "none" : "writeback"));
+        // Small holes would split the copy into countless extents.
+        command.addAll(List.of("-S", "1M", "-f", disk.format(), "-O", format));
+        command.addAll(List.of(file(disk).toString(), to.toString()));
+        var result = LongTool.of(command).run(status -> {
+            job.progress().bytes(before + status.bytesOf(size), total);
+            // Filling small holes can take more space than was measured.
+            if (!disk.isInternal() && to.toFile().getUsableSpace() < RESERVED) {
+                throw Job.refusal("The file system of %s is almost full. Free up space.".formatted(to));
+            }
+        });
+        if (!result.ok()) {
+            throw Job.refusal("Cannot copy %s to %s: %s.".formatted(file(disk), to, result.complaint()));
+        }
         DurableFile.force(to);
+    }
+
+    /** Copies once the server's queue allows it. UEFI variables and a TPM are too small to wait. */
+    void queued(String activity, VmSpec spec, Waiting.Step copying) throws IOException {
+        if (!mirrorsGuestDisks(spec)) {
+            copying.take();
+            return;
+        }
+        var name = "the %s of '%s'".formatted(activity, spec.name());
+        try (var _ = job.staging().bulk().enter(BulkQueue.Urgency.BACKGROUND, spec.priority(), name, job.progress()::waitingFor)) {
+            copying.take();
+        }
+    }
+
+    private static long bytes(List<DiskSpec> disks) {
+        return disks.stream().mapToLong(DiskSpec::sizeMiB).sum() * QemuImg.MIB;
     }
 
     static Path file(DiskSpec disk) {
@@ -147,6 +175,10 @@ record DiskTransfer(Job job) {
 
     static boolean isMirrored(DiskSpec disk) {
         return disk.kind() == DiskKind.MIRRORED;
+    }
+
+    static boolean mirrorsGuestDisks(VmSpec spec) {
+        return spec.disks().stream().anyMatch(disk -> isMirrored(disk) && !disk.isInternal());
     }
 
     private QemuImg images() {

@@ -23,12 +23,14 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /** What an adoption, a redefinition and a release have in common. Blocks. */
 public record Job(
         ApiContext api,
         Consumer<VmSpec> refuseConflicts,
         BiFunction<VmName, VmInput.Request, CompletionStage<VmState>> request,
+        Function<VmName, CompletionStage<VmInput.Left>> orphanedDisks,
         Staging staging,
         ProgressJob progress) {
     private static final Duration SERVER_LIMIT = Duration.ofSeconds(60);
@@ -59,6 +61,10 @@ public record Job(
 
     ServerName server() {
         return staging.server();
+    }
+
+    boolean hasVm(VmName name) {
+        return api.reader().vms().stream().anyMatch(vm -> vm.vm().spec().name().equals(name));
     }
 
     void warn(String text) {

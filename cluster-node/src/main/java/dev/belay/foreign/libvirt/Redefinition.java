@@ -43,7 +43,7 @@ public record Redefinition(Job job, VmSpec now) {
             if (LibvirtGuest.exists(job.staging().settings().runDir(), now.name())) {
                 throw Job.refusal("The VM was started meanwhile. Stop it, and try again.");
             }
-            TrialStart.run(domain, next);
+            TrialStart.run(domain, next, AdoptedVms.trialTpm(job.staging()));
             job.progress().ignoreCancel();
             Waiting.reply(
                     job.request().apply(now.name(), new VmInput.Change(next, Optional.of(now))));
@@ -98,10 +98,7 @@ public record Redefinition(Job job, VmSpec now) {
                     false,
                     edited.bus());
         }
-        boolean mirrors =
-                now.disks().stream()
-                        .anyMatch(disk -> DiskTransfer.isMirrored(disk) && !disk.isInternal());
-        if (edited.isInternal() || (mirrors && k < 0)) {
+        if (edited.isInternal() || (DiskTransfer.mirrorsGuestDisks(now) && k < 0)) {
             throw Job.refusal(
                     "Belay has no copy of %s. To add it, release the VM on this server and adopt it again."
                             .formatted(DiskTransfer.file(edited)));

@@ -43,7 +43,7 @@ public record Release(Job job, Vm vm) {
             String xml;
             Path saved;
             try {
-                copyOut(newest, written);
+                new DiskTransfer(job).queued("release", newest, () -> copyOut(newest, written));
                 xml = definition.withFiles(written);
                 saved = domain.save("released", xml);
                 requireUnchanged();
@@ -154,6 +154,7 @@ public record Release(Job job, Vm vm) {
             if (Files.exists(copy)) {
                 throw Job.refusal(copy + " already exists. Try again.");
             }
+            requireUnchanged();
             transfer.requireSpace(List.of(disk), directory);
             written.put(original.toString(), copy);
             transfer.copy(newest, k, copy, format);

@@ -141,6 +141,15 @@ public final class Definition {
         return disks;
     }
 
+    /** Returns the TPM's profile, unless its state has the format of libtpms 0.9. */
+    public Optional<String> tpmProfile() {
+        return given(domain.get("devices/tpm/backend/profile", "name")).filter(name -> !name.equals("null"));
+    }
+
+    public boolean usesHugePages() {
+        return domain.has("memoryBacking/hugepages");
+    }
+
     private String nvram() {
         return given(domain.get("os/nvram/source", "file"))
                 .or(() -> given(domain.text("os/nvram")))

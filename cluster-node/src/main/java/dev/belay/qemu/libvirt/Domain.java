@@ -1,6 +1,7 @@
 package dev.belay.qemu.libvirt;
 
 import dev.belay.model.Adopted;
+import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.DurableFile;
 import dev.belay.os.Sha256;
@@ -10,6 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
@@ -72,6 +74,11 @@ public final class Domain implements AutoCloseable {
         }
     }
 
+    /** Whether this server has recorded a complete adoption. */
+    public boolean isAdopted() {
+        return Claim.of(uuid).filter(claim -> !claim.applied().isEmpty()).isPresent();
+    }
+
     /** Claims the domain, and defines it unless that is done. Somebody's later edit stays. */
     public void define(VmSpec spec) throws IOException {
         claim(spec, true);
@@ -110,9 +117,10 @@ public final class Domain implements AutoCloseable {
      */
     public void createPaused(VmSpec spec, StartDefinition definition, StartDirectory directory)
             throws IOException {
+        var name = spec.adopted().orElseThrow().domain();
         // libvirt may not have noticed yet that the last instance was killed.
-        virsh.destroyOwn(spec.adopted().orElseThrow().domain(), uuid);
-        virsh.createPaused(definition.xml(), directory);
+        virsh.destroyOwn(name, uuid);
+        virsh.createPaused(name, definition.xml(), directory);
     }
 
     /** Keeps a definition where an administrator can find it, and returns that file. */
@@ -128,6 +136,20 @@ public final class Domain implements AutoCloseable {
         return Claim.DIRECTORY.resolve(uuid + "." + label + ".xml");
     }
 
+    /** Returns the definition that was removed when the VM last left Belay. */
+    public Optional<Definition> removed() {
+        return Optional.of(Virsh.read(saved("removed"))).filter(xml -> !xml.isEmpty()).map(Definition::new);
+    }
+
+    /** Returns the names that the VM has had in Belay. */
+    public List<VmName> formerNames() {
+        return Virsh.read(namesFile()).lines().map(VmName::new).toList();
+    }
+
+    private Path namesFile() {
+        return Claim.DIRECTORY.resolve(uuid + ".names");
+    }
+
     /** Returns the domain to libvirt with this definition. */
     public void handBack(String xml) throws IOException {
         virsh.define(xml);
@@ -135,6 +157,8 @@ public final class Domain implements AutoCloseable {
         virsh.change("managedsave-remove", uuid);
         Claim.of(uuid).orElseThrow().delete();
         Files.deleteIfExists(saved("released"));
+        Files.deleteIfExists(saved("removed"));
+        Files.deleteIfExists(namesFile());
         TrialStart.forget(uuid);
     }
 
@@ -155,6 +179,9 @@ public final class Domain implements AutoCloseable {
             virsh.destroyOwn(claim.get().domain(), uuid);
         } else if (stored.contains(uuid) && !isReleasedByHand) {
             save("removed", stored);
+            if (!formerNames().contains(new VmName(claim.get().vm()))) {
+                DurableFile.write(namesFile(), claim.get().vm() + "\n" + Virsh.read(namesFile()));
+            }
             virsh.change(
                     ("undefine --managed-save "
                                     + (virsh.driver() == Adopted.Driver.QEMU

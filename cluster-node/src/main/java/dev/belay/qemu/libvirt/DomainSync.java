@@ -22,13 +22,15 @@ import org.slf4j.LoggerFactory;
 public final class DomainSync {
     private static final Logger log = LoggerFactory.getLogger(DomainSync.class);
     private static final Duration RETRY = Duration.ofSeconds(15);
+    private static final int MAX_DOUBLINGS = 5;
     private static final Duration RETEST = Duration.ofHours(1);
 
     /** What the last trial depended on, and when the next one is due. */
-    private record Tried(List<Object> conditions, long due) {}
+    private record Tried(List<Object> conditions, long due, int failures) {}
 
     private final Supplier<Map<String, VmSpec>> vms;
     private final Predicate<VmName> hasInstance;
+    private final TrialStart.Tpm tpm;
     private final Map<String, Tried> tried = new HashMap<>();
     private long nextPing = System.nanoTime();
     private Optional<String> outage = Optional.empty();
@@ -37,9 +39,10 @@ public final class DomainSync {
      * @param vms the adopted VMs, by UUID
      * @param hasInstance whether this node has had libvirt start the VM, other than for a trial
      */
-    public DomainSync(Supplier<Map<String, VmSpec>> vms, Predicate<VmName> hasInstance) {
+    public DomainSync(Supplier<Map<String, VmSpec>> vms, Predicate<VmName> hasInstance, TrialStart.Tpm tpm) {
         this.vms = vms;
         this.hasInstance = hasInstance;
+        this.tpm = tpm;
     }
 
     public void run() {
@@ -90,13 +93,11 @@ public final class DomainSync {
                     spec == null
                             ? outage.or(() -> failure(domain::abandon))
                             : failure(() -> prepare(domain, spec));
+            int failures = tried.containsKey(uuid) ? tried.get(uuid).failures() : 0;
+            var delay = spec == null ? RETRY : problem.map(why -> retryDelay(why, failures)).orElse(RETEST);
             tried.put(
                     uuid,
-                    new Tried(
-                            conditions(spec),
-                            System.nanoTime()
-                                    + (problem.isEmpty() && spec != null ? RETEST : RETRY)
-                                            .toNanos()));
+                    new Tried(conditions(spec), System.nanoTime() + delay.toNanos(), problem.isEmpty() ? 0 : failures + 1));
             if (spec != null) {
                 TrialStart.record(spec.adopted().orElseThrow(), problem.orElse(""));
             } else {
@@ -120,9 +121,19 @@ public final class DomainSync {
             Virsh.local().version(true);
         }
         domain.define(spec);
-        if (!hasInstance.test(spec.name())) {
-            TrialStart.run(domain, spec);
+        boolean hasPassed = TrialStart.result(spec.adopted().orElseThrow()).equals(Optional.of(""));
+        if (!hasInstance.test(spec.name()) && !(hasPassed && hasOtherHooks())) {
+            TrialStart.run(domain, spec, tpm);
         }
+    }
+
+    private static Duration retryDelay(String problem, int failures) {
+        return problem.startsWith(TrialStart.FAILED) && hasOtherHooks() ? RETRY.multipliedBy(1L << Math.min(failures, MAX_DOUBLINGS)) : RETRY;
+    }
+
+    /** Each trial runs them, which may disturb the VM on another server. */
+    private static boolean hasOtherHooks() {
+        return !new Hook(Virsh.local()).others().isEmpty();
     }
 
     private static Optional<String> failure(Waiting.Step step) {

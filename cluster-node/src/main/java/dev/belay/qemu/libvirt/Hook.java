@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * Installs the libvirt hook that refuses starts without a ticket, and the AppArmor rule for Belay's
@@ -26,6 +27,16 @@ public record Hook(Virsh virsh) {
 
     public boolean isInstalled() {
         return Files.isExecutable(file()) && Virsh.read(file()).equals(script());
+    }
+
+    /** Returns the site's own hooks, which libvirt also runs for a trial start. */
+    public List<Path> others() {
+        var directory = file().resolveSibling("");
+        return Stream.concat(
+                        Stream.of(directory.resolveSibling(virsh.directory())),
+                        Stream.ofNullable(directory.toFile().list()).flatMap(Stream::of).sorted().map(directory::resolve))
+                .filter(hook -> Files.isRegularFile(hook) && Files.isExecutable(hook) && !hook.equals(file()))
+                .toList();
     }
 
     void install() throws IOException {

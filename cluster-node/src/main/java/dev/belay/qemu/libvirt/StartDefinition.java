@@ -67,7 +67,7 @@ public final class StartDefinition {
                                 .add("source")
                                 .set("type", "unix")
                                 .set("mode", "connect")
-                                .set("path", directory.path().resolve("tpm.sock").toString()));
+                                .set("path", directory.tpmSocket().toString()));
         var line = domain.add("qemu:commandline");
         Stream.concat(
                         Stream.of(
@@ -151,6 +151,12 @@ public final class StartDefinition {
                 .filter(serial -> !serial.has("log"))
                 .forEach(serial ->
                         serial.add("log").set("file", file.toString()).set("append", "on"));
+        return this;
+    }
+
+    /** Marks the start, so that the site's hooks can skip it. */
+    StartDefinition asTrial() {
+        domain.child("metadata").child("belay:start").set("trial", "yes");
         return this;
     }
 

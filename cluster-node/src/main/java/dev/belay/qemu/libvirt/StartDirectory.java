@@ -1,10 +1,13 @@
 package dev.belay.qemu.libvirt;
 
+import dev.belay.os.Tool;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Stream;
@@ -16,6 +19,7 @@ import java.util.stream.Stream;
 public record StartDirectory(String ticket) {
     private static final Path ROOT = Path.of("/run/belay-libvirt");
     private static final int SECTOR = 512;
+    private static final Duration LABEL_LIMIT = Duration.ofSeconds(10);
 
     public static StartDirectory next() {
         return new StartDirectory(UUID.randomUUID().toString());
@@ -40,6 +44,10 @@ public record StartDirectory(String ticket) {
         return path().resolve("disk" + k);
     }
 
+    Path tpmSocket() {
+        return path().resolve("tpm.sock");
+    }
+
     Path ticketFile() {
         return ROOT.resolve(ticket + ".ticket");
     }
@@ -58,6 +66,10 @@ public record StartDirectory(String ticket) {
 
     /** Changes the directory's owner last, so that the user cannot swap a file first. */
     void handTo(int user) throws IOException {
+        if (Files.exists(Path.of("/sys/fs/selinux/enforce"))) {
+            // libvirt labels no path in qemu:commandline. If this fails, QEMU reports the denial.
+            Tool.run(LABEL_LIMIT, List.of("chcon", "-R", "-t", "svirt_image_t", path().toString()));
+        }
         try (var files = Files.list(path())) {
             for (var file : Stream.concat(files, Stream.of(path())).toList()) {
                 Files.setAttribute(file, "unix:uid", user, LinkOption.NOFOLLOW_LINKS);

@@ -6,13 +6,13 @@ import dev.belay.os.DurableFile;
 import dev.belay.os.Sha256;
 import dev.belay.qemu.network.Taps;
 import dev.belay.replica.HypervisorException;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 
 /**
  * Proves that libvirt can start a VM on this server, and that it asks the hook first. The trial has
@@ -20,8 +20,14 @@ import java.util.stream.Stream;
  * Blocks.
  */
 public final class TrialStart {
+    static final String FAILED = "The trial start failed. ";
     private static final Path RESULTS = Path.of("/run/belay-libvirt");
     private static final Duration RELOAD_LIMIT = Duration.ofSeconds(5);
+
+    /** Starts an empty TPM on a socket. */
+    public interface Tpm {
+        Closeable listen(VmSpec spec, Path socket) throws IOException;
+    }
 
     private TrialStart() {}
 
@@ -57,12 +63,12 @@ public final class TrialStart {
      * Fails with the problem. The domain must be claimed and defined, and no instance may be
      * running here.
      */
-    public static void run(Domain domain, VmSpec spec) throws IOException {
-        if (attempt(domain, spec)) {
+    public static void run(Domain domain, VmSpec spec, Tpm tpm) throws IOException {
+        if (attempt(domain, spec, tpm)) {
             return;
         }
         Hook.reload();
-        for (long begun = System.nanoTime(); !attempt(domain, spec); ) {
+        for (long begun = System.nanoTime(); !attempt(domain, spec, tpm); ) {
             if (System.nanoTime() - begun > RELOAD_LIMIT.toNanos()) {
                 throw new HypervisorException(
                         "libvirt does not run Belay's hook. Restart it: systemctl restart libvirtd (or virtqemud).",
@@ -71,11 +77,18 @@ public final class TrialStart {
         }
     }
 
+    private static String remedy(String error) {
+        if (error.contains("is not whitelisted") || error.contains("Unknown driver")) {
+            return " libvirt's QEMU lacks a block driver that Belay needs. Run the VM on Belay's own QEMU instead: belay vm import.";
+        }
+        return error.contains("Permission denied") ? " Check the kernel log for AppArmor or SELinux denials." : "";
+    }
+
     /** Returns whether the hook ran. */
-    private static boolean attempt(Domain domain, VmSpec spec) throws IOException {
+    private static boolean attempt(Domain domain, VmSpec spec, Tpm tpm) throws IOException {
         var adopted = spec.adopted().orElseThrow();
         var directory = StartDirectory.next();
-        var definition = new StartDefinition(spec, directory);
+        var definition = new StartDefinition(spec, directory).asTrial();
         var taps =
                 IntStream.range(0, spec.nics().size())
                         .mapToObj(k -> "blytry" + adopted.uuid().substring(0, 8) + k)
@@ -89,30 +102,19 @@ public final class TrialStart {
             }
             directory.create(spec.disks().size());
             Taps.create(taps);
-            var disks =
-                    IntStream.range(0, spec.disks().size())
-                            .boxed()
-                            .flatMap(k ->
-                                    Stream.of(
-                                            "-blockdev", "null-co,read-zeroes=on,node-name=vd" + k))
-                            .toList();
-            domain.createPaused(
-                    spec,
-                    definition.without("devices/tpm", "memoryBacking").onQemu(taps, disks),
-                    directory);
+            try (var disks = new TrialDisks();
+                    Closeable _ = spec.hardware().hasTpm() ? tpm.listen(spec, directory.tpmSocket()) : () -> {}) {
+                // Huge pages that the trial took could be missing for a real start.
+                domain.createPaused(
+                        spec, definition.without("memoryBacking").onQemu(taps, disks.arguments(spec, !domain.isAdopted())), directory);
+            }
             return Files.notExists(directory.ticketFile());
         } catch (HypervisorException e) {
             var why = String.valueOf(e.getMessage());
             if (spec.runsOnXen() && why.contains(Hook.REFUSAL)) {
                 return true;
             }
-            throw new HypervisorException(
-                    "The trial start failed. "
-                            + why
-                            + (why.contains("Permission denied")
-                                    ? " Check the kernel log for AppArmor or SELinux denials."
-                                    : ""),
-                    true);
+            throw new HypervisorException(FAILED + why + remedy(why), true);
         } finally {
             // A canceled adoption must not leave the trial running.
             boolean interrupted = Thread.interrupted();

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -98,11 +99,20 @@ public record Virsh(Adopted.Driver driver) {
         }
     }
 
-    void createPaused(String xml, StartDirectory directory) throws IOException {
+    void createPaused(String domain, String xml, StartDirectory directory) throws IOException {
         if (driver == Adopted.Driver.QEMU) {
             directory.handTo(qemuUser());
         }
-        run(CHANGE_LIMIT, xml, "create", "--paused", "/dev/stdin");
+        var pidFile = Path.of("/run/libvirt", directory(), domain + ".pid");
+        run(
+                command ->
+                        StartProgress.await(
+                                () -> Tool.run(Duration.ofMillis(Long.MAX_VALUE), xml, command),
+                                () -> StartProgress.allocatedKiB(pidFile),
+                                CHANGE_LIMIT),
+                "create",
+                "--paused",
+                "/dev/stdin");
     }
 
     private int qemuUser() {
@@ -167,6 +177,10 @@ public record Virsh(Adopted.Driver driver) {
     }
 
     private String run(Duration limit, String input, String... words) {
+        return run(command -> Tool.run(limit, input, command), words);
+    }
+
+    private String run(Function<List<String>, Tool.Result> runner, String... words) {
         if (!isInstalled()) {
             throw new HypervisorException(
                     "libvirt is not installed on this server. Install libvirt-daemon-system and libvirt-clients.",
@@ -184,7 +198,7 @@ public record Virsh(Adopted.Driver driver) {
                                 "-c",
                                 driver == Adopted.Driver.XEN ? "xen:///system" : "qemu:///system"));
         command.addAll(List.of(words));
-        var result = Tool.run(limit, input, command);
+        var result = runner.apply(command);
         if (result.status() < 0
                 || (!result.ok()
                         && result.output().contains("failed to connect to the hypervisor"))) {

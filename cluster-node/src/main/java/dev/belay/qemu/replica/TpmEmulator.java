@@ -1,9 +1,11 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.model.VmSpec;
 import dev.belay.os.Directories;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.TpmSlots;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.libvirt.Definition;
 import dev.belay.qemu.replica.ReplicaFiles.Role;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -16,14 +18,23 @@ import java.util.Optional;
 /** Prepares the swtpm process of one instance. */
 public record TpmEmulator(QemuSettings settings, Replica replica) {
     public List<String> command() {
+        return command(settings, replica.manifest().spec(), replica.files().tpmSocket());
+    }
+
+    /**
+     * The bundled swtpm cannot load a state that has a profile, so the server's own runs those. It
+     * runs no others, because it would upgrade their format for good.
+     */
+    public static List<String> command(QemuSettings settings, VmSpec spec, Path socket) {
+        boolean hasProfile = spec.adopted().isPresent() && Definition.of(spec).tpmProfile().isPresent();
         return List.of(
-                settings.swtpm().toString(),
+                (hasProfile ? QemuSettings.program("", "swtpm") : settings.swtpm()).toString(),
                 "socket",
                 "--tpm2",
                 "--tpmstate",
                 "dir=.",
                 "--ctrl",
-                "type=unixio,path=" + replica.files().tpmSocket());
+                "type=unixio,path=" + socket);
     }
 
     /** Leaves an empty working directory, which suits a guest that arrives with its TPM's state. */

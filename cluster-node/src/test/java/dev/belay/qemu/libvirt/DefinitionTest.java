@@ -7,6 +7,9 @@ import dev.belay.http.Json;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.DurableFile;
+import dev.belay.qemu.TestProgram;
+import dev.belay.qemu.host.TestSettings;
+import dev.belay.qemu.replica.TpmEmulator;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -134,6 +137,18 @@ class DefinitionTest {
             }
         }
         assertThat(usable).isBetween(50, 950);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"default-v1, false", "null, true", "'', true"})
+    void onlyATpmWithAProfileUsesTheServersEmulator(String profile, boolean isBundled, @TempDir Path directory) {
+        var bundled = directory.resolve("swtpm");
+        TestProgram.write(bundled, "#!/bin/sh\n");
+        var tpm = "<tpm><backend type='emulator'><profile name='%s'/></backend></tpm>".formatted(profile);
+
+        var command = TpmEmulator.command(TestSettings.in(directory).build(), spec(XML.formatted(tpm)), directory);
+
+        assertThat(command.contains(bundled.toString())).isEqualTo(isBundled);
     }
 
     @Test

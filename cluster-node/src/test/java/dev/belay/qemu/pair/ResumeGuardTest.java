@@ -53,6 +53,9 @@ class ResumeGuardTest {
         var uri = "unix:" + dir.resolve("migration");
         target.capabilities(true, "return-path");
         target.run("migrate-incoming", QmpClient.arguments().put("uri", uri));
+        target.run("cont");
+        await().atMost(LIMIT)
+                .untilAsserted(() -> assertThat(dir.resolve("qmp1.log")).content().containsPattern("(?s)\\bcont\\b.*\\bstop\\b"));
         migrate(source, uri);
         await().atMost(LIMIT).until(() -> source.status().equals("postmigrate"));
 
@@ -126,7 +129,7 @@ class ResumeGuardTest {
                     @Override
                     public void onClose(String why) {}
                 };
-        var client = Waiting.reply(QmpClient.connect(socket, LIMIT, listener, QmpTap.fromEnvironment("guard")));
+        var client = Waiting.reply(QmpClient.connect(socket, LIMIT, listener, QmpTap.into(Path.of(socket + ".log"))));
         return new PairQmp(
                 new RunRight(new VmName("web"), new Epoch(1), new ServerName("alpha"), new Incarnation(1)),
                 () -> client);

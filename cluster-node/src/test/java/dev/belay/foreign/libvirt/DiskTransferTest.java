@@ -1,0 +1,53 @@
+package dev.belay.foreign.libvirt;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.foreign.disk.Staging;
+import dev.belay.input.ProgressJob;
+import dev.belay.model.DiskKind;
+import dev.belay.model.DiskSpec;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
+import dev.belay.qemu.TestProgram;
+import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.host.TestSettings;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+@Timeout(60)
+class DiskTransferTest {
+    @Test
+    @SuppressWarnings("NullAway") // A copy does not use the cluster.
+    void aCopyWaitsForOtherBulkWorkAndReportsBytes(@TempDir Path directory) throws IOException {
+        var settings = TestSettings.in(directory).build();
+        TestProgram.write(settings.img(), "#!/bin/sh\necho {}\n");
+        var queue = new BulkQueue();
+        var staging = new Staging(settings, queue, _ -> Long.MAX_VALUE);
+        var spec =
+                VmSpec.of(new VmName("web"), 64)
+                        .withDisks(List.of(new DiskSpec("vda", DiskKind.MIRRORED, Optional.of("/web.raw"), "raw", 8 << 20)));
+        var copies = directory.resolve("copies");
+        var progress =
+                new ProgressJob(
+                        "adopt",
+                        started -> new DiskTransfer(new Job(null, null, null, null, staging, started)).copyIn(spec, copies));
+
+        try (var _ = queue.enter(BulkQueue.Urgency.RESYNC, 0, "the resync of 'a'", _ -> {});
+                var _ = queue.enter(BulkQueue.Urgency.RESYNC, 0, "the resync of 'b'", _ -> {})) {
+            assertThat(progress.read()).asString(StandardCharsets.UTF_8).contains("waitingFor", "the resync of 'a'");
+            assertThat(copies).doesNotExist();
+        }
+
+        var lines = new StringBuilder();
+        for (var line = progress.read(); line.length > 0; line = progress.read()) {
+            lines.append(new String(line, StandardCharsets.UTF_8));
+        }
+        assertThat(lines).contains("\"bytes\":" + (8L << 40)).doesNotContain("error");
+    }
+}
