@@ -53,7 +53,8 @@ class ResumeGuardTest {
         var uri = "unix:" + dir.resolve("migration");
         target.capabilities(true, "return-path");
         target.run("migrate-incoming", QmpClient.arguments().put("uri", uri));
-        target.run("cont");
+        // QEMU 7.2 refuses this, and later versions save it.
+        target.tried("cont", QmpClient.arguments(), LIMIT);
         await().atMost(LIMIT)
                 .untilAsserted(() -> assertThat(dir.resolve("qmp1.log")).content().containsPattern("(?s)\\bcont\\b.*\\bstop\\b"));
         migrate(source, uri);
