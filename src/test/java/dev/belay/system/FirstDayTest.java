@@ -138,7 +138,7 @@ class FirstDayTest {
         assertThat(WEB.lines()).as("lines on the restored disk").isEqualTo(1);
     }
 
-    /** Unlike a lab's servers, these machines cannot read each other's snapshots. */
+    /** These machines cannot read each other's snapshots. */
     private static void revertWhereTheSnapshotIs(Machines machines) throws IOException {
         awaitProtectedOn(machines, "alpha");
         machines.run("alpha", "belay vm snapshot web one --wait");

@@ -1,7 +1,10 @@
 package dev.belay.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.Lab;
@@ -168,6 +171,81 @@ class SnapshotTest {
         assertThat(Files.size(third.resolve("root.qcow2")))
                 .as("a new chain")
                 .isGreaterThan(60 * MIB);
+
+        api("PUT", "/backup-pins/test?folder=" + increment);
+        backUp(target);
+        assertThat(api("DELETE", "/vms/data/backups/" + increment.getFileName()).toString()).contains("still needs");
+        assertThat(full).as("the pinned increment needs it").exists();
+        api("DELETE", "/backup-pins/test");
+        backUp(target);
+        assertThat(full).doesNotExist();
+    }
+
+    @Test
+    void aRevertIsUndoneWhenItsSnapshotIsOnAServerThatIsDown() throws IOException {
+        var guest = cluster.create("undo", TestVm.Disk.MIRRORED);
+        awaitProtected("undo");
+        guest.append("saved");
+        belay("vm snapshot undo pre --wait");
+        guest.append("after the snapshot");
+        var readers = api("GET", "/vms/undo/backups").at("/0/servers");
+        assertThat(readers).hasSize(1);
+        stop("undo");
+        addExtraDisk();
+        start("undo", guest);
+        awaitProtected("undo");
+        stop("undo");
+
+        assertThatThrownBy(() -> belay("vm revert undo pre")).hasMessageContaining("(extra)");
+        assertThat(belay("vm revert undo pre --yes")).contains("detached: extra");
+        assertThat(api("GET", "/disks").path("disks"))
+                .filteredOn(file -> file.path("vm").asText().equals("undo"))
+                .isNotEmpty()
+                .noneMatch(file -> file.path("free").asBoolean());
+        assertThat(addExtraDisk()).contains("'extra' is a new disk");
+
+        var holder = readers.path(0).asText();
+        lab.kill(holder);
+        assertThat(belay("vm snapshots undo")).contains("pre", "unavailable", holder);
+        assertThat(api("POST", "/vms/undo/snapshots?as=pre").toString()).contains("already has");
+        await().atMost(Cluster.PATIENCE).ignoreExceptions().until(() -> belay("vm revert undo --undo").contains("again"));
+        start("undo", guest);
+        assertThat(guest.lines()).isEqualTo(2);
+
+        lab.start(holder);
+        awaitProtected("undo");
+        assertThat(api("GET", "/vms/undo/backups").at("/0/servers")).isEqualTo(readers);
+        belay("vm revert undo pre --yes --wait");
+        cluster.awaitAnswer(guest);
+        assertThat(guest.lines()).isEqualTo(1);
+        awaitProtected("undo");
+        stop("undo");
+        belay("vm revert undo --undo");
+        start("undo", guest);
+        assertThat(guest.lines()).isEqualTo(2);
+        awaitProtected("undo");
+        assertThat(Files.mismatch(leg("alpha", "undo"), leg("bravo", "undo"))).isEqualTo(-1);
+    }
+
+    private String addExtraDisk() {
+        var spec = (ObjectNode) cluster.vm("undo");
+        spec.withArray("disks").addObject().put("name", "extra").put("kind", "mirrored").put("sizeMiB", 8);
+        var answer = Api.call(lab, "PUT", "/api/v1/vms/undo", spec.toString());
+        assertThat(answer.status()).as(answer.detail()).isEqualTo(202);
+        return answer.body().path("warnings").toString();
+    }
+
+    private void stop(String vm) {
+        belay("vm stop %s --kill --wait", vm);
+    }
+
+    private void start(String vm, Guest guest) {
+        api("POST", "/vms/" + vm + "/start");
+        cluster.awaitAnswer(guest);
+    }
+
+    private JsonNode api(String method, String path) {
+        return Api.call(lab, method, "/api/v1" + path, "").body();
     }
 
     private Guest createWithShell(String name) {

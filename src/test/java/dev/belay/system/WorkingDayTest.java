@@ -3,6 +3,7 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.lab.TestVm;
 import dev.belay.programs.DebianGuest;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -102,6 +103,50 @@ class WorkingDayTest {
         int orphans = browser.value("document.querySelectorAll('#orphans li').length").asInt();
         browser.order("Delete");
         browser.awaitTrue("document.querySelectorAll('#orphans li').length === " + (orphans - 1));
+    }
+
+    @Test
+    void aDeletedVmIsRestoredAndItsNamesakeClaimsNothing() throws IOException {
+        var guest = cluster.create("files", TestVm.Disk.MIRRORED);
+        guest.append("kept");
+        browser.click("files");
+        browser.awaitText("h1", "files is protected");
+        browser.order("Schedule", "to", directory.toString());
+        browser.awaitText("#backups", "Last backup");
+        browser.order("Take snapshot", "as", "pre");
+        browser.awaitText("#backups", "Revert");
+        browser.order("Power off");
+        browser.click("Delete…");
+        browser.awaitText("dialog", "Backup schedule", "Snapshots");
+        browser.click("Keep");
+        browser.click("Delete");
+        browser.awaitText("h1", "not found");
+
+        var namesake =
+                """
+                {"name": "files", "memoryMiB": 64, "disks": [{"name": "root", "kind": "mirrored", "sizeMiB": 8}]}
+                """;
+        Api.call(LAB.lab(), "POST", "/api/v1/vms?start=false", namesake);
+        browser.awaitText("#backups", "daily at", "No backups or snapshots");
+        assertThat(browser.text("#backups")).doesNotContain("Last backup");
+        Api.call(LAB.lab(), "POST", "/api/v1/vms/files/snapshots?as=early", "");
+        browser.awaitText("#backups", "early", "Failed", "never run");
+        browser.click("Delete…");
+        browser.value("document.querySelector('[name=snapshots]').value = 'true'");
+        browser.click("Delete");
+        browser.awaitTrue("!document.querySelector('dialog[open]')");
+
+        browser.click("Backups");
+        browser.awaitText("#schedules", "No backups are scheduled");
+        browser.click("Show backups");
+        browser.awaitText("#backups", "pre", "Full backup");
+        browser.photograph("deleted-vm");
+        browser.order("Restore");
+        browser.awaitText("main", "Restore files", "done");
+        Api.call(LAB.lab(), "POST", "/api/v1/vms/files/start", "");
+        cluster.awaitAnswer(guest);
+        assertThat(guest.lines()).isEqualTo(1);
+        assertThat(LAB.lab().get("/api/v1/vms/files/backups").orElseThrow()).hasSize(2);
     }
 
     private void awaitDiskFrom(String source) {

@@ -1,7 +1,10 @@
 package dev.belay.cluster;
 
 import dev.belay.decision.backup.BackupPlanEvent;
+import dev.belay.decision.backup.BackupSources;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ServerName;
@@ -18,8 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.UUID;
 
 /**
@@ -31,44 +32,68 @@ public final class BackupHistory {
 
     private String clusterId = "";
     private final Map<VmName, String> vmIds = new HashMap<>();
-    private final Map<VmName, Set<String>> targets = new HashMap<>();
+    private final BackupOwners owners = new BackupOwners();
+    private final Map<VmName, List<String>> restoredImages = new HashMap<>();
+    private final Map<VmName, Vm> beforeRevert = new HashMap<>();
     private final Map<VmName, Deque<String>> scheduled = new HashMap<>();
     private final Map<String, SequencedMap<ServerName, StoredBackup>> latest = new HashMap<>();
 
     /** Takes every entry of the journal, in order. */
     public synchronized void apply(JournalFeed.Entry entry) {
+        if (entry.event() instanceof BackupPlanEvent event) {
+            owners.apply(event);
+        }
         switch (entry.event()) {
             case VmEvent.VmCreated created -> {
                 var vm = created.spec().name();
                 // Manifests store these IDs, so their derivation must never change.
                 var id = "%s %d %s".formatted(vm.value(), entry.offset(), created.at());
                 clusterId = clusterId.isEmpty() ? uuid("cluster " + id) : clusterId;
-                vmIds.put(vm, uuid(clusterId + " " + id));
+                var vmId = uuid(clusterId + " " + id);
+                vmIds.put(vm, vmId);
+                owners.create(vmId, created.spec());
+                // Retention continues the series of the backup that these images are in.
+                var source = BackupSources.restoredFrom(created.spec());
+                restoredImages.put(
+                        vm,
+                        created.spec()
+                                .files()
+                                .filter(file -> source.filter(file::startsWith).isPresent())
+                                .toList());
                 scheduled.remove(vm);
-                targets.remove(vm);
+                beforeRevert.remove(vm);
             }
             case BackupPlanEvent.BackupTried(_, var vm, var tried) ->
                     tried.folder().ifPresent(folder -> record(vm, folder));
-            case BackupPlanEvent.BackupStored(_, var vm, var backup) -> {
-                targets.computeIfAbsent(vm, _ -> new TreeSet<>()).add(parent(backup.folder()));
-                latest.computeIfAbsent(parent(backup.folder()), _ -> new LinkedHashMap<>())
-                        .putLast(backup.server(), backup);
-            }
+            case BackupPlanEvent.BackupStored(_, _, var backup) ->
+                    latest.computeIfAbsent(parent(backup.folder()), _ -> new LinkedHashMap<>())
+                            .putLast(backup.server(), backup);
             default -> {}
         }
     }
 
-    public synchronized boolean hasBackup(VmName vm) {
-        return targets.containsKey(vm);
+    /** Takes every change of a VM's state, after its entry. */
+    public synchronized void apply(VmState before, VmEvent event, VmState after) {
+        if (before instanceof VmState.Present old) {
+            var spec = (after instanceof VmState.Present now ? now : old).vm().spec();
+            owners.apply(spec, event);
+            if (event instanceof VmEvent.VmReverted && old.vm().past().ran()) {
+                beforeRevert.put(spec.name(), old.vm());
+            }
+        }
     }
 
-    /** Returns the directories in which this VM's backups were stored. */
-    public synchronized List<String> targets(VmName vm) {
-        return List.copyOf(targets.getOrDefault(vm, Set.of()));
+    public BackupOwners owners() {
+        return owners;
     }
 
-    public synchronized Optional<String> vmId(VmName vm) {
-        return Optional.ofNullable(vmIds.get(vm));
+    /** Returns the VM as it was before the last revert that replaced disks it had run from. */
+    public synchronized Optional<Vm> beforeRevert(VmName vm) {
+        return Optional.ofNullable(beforeRevert.get(vm));
+    }
+
+    public boolean hasBackup(VmName vm) {
+        return owners.of(vm).filter(owner -> !owner.targets().isEmpty()).isPresent();
     }
 
     private void record(VmName vm, String folder) {
@@ -96,7 +121,7 @@ public final class BackupHistory {
         return Optional.ofNullable(vmIds.get(vm.name()))
                 .map(id ->
                         new BackupContext(
-                                clusterId, id, options, vm.files().toList(), recorded, previous));
+                                clusterId, id, options, restoredImages.getOrDefault(vm.name(), List.of()), recorded, previous));
     }
 
     private static String parent(String folder) {

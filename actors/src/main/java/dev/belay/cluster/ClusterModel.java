@@ -186,7 +186,10 @@ public final class ClusterModel implements AutoCloseable {
                     if (event instanceof VmEvent.VmStarted) {
                         noteBoot(name, event.at());
                     }
-                    keep(name, VmHistory.apply(vm(name), event));
+                    var before = vm(name);
+                    var after = VmHistory.apply(before, event);
+                    keep(name, after);
+                    backupHistory.apply(before, event, after);
                 }
                 case ServerEvent event -> {
                     var name = new ServerName(id);

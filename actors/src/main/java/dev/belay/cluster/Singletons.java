@@ -8,6 +8,7 @@ import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.RevokedSessions;
 import dev.belay.decision.access.RevokedSessions.RevokeSession;
 import dev.belay.decision.access.RevokedSessions.SessionRevoked;
+import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.BackupPlanLife;
@@ -87,6 +88,15 @@ public final class Singletons {
                     BackupPlans.NEW,
                     BackupPlanLife::decide,
                     BackupPlanLife::apply);
+    public static final Singleton<BackupLocks.Input, BackupLocks.Event, BackupLocks> BACKUP_LOCKS =
+            new Singleton<>(
+                    SHARED_REGION,
+                    "backup-locks",
+                    BackupLocks.Event.class,
+                    BackupLocks.NONE,
+                    BackupLocks::decide,
+                    BackupLocks::apply);
+
     public static final Singleton<RevokeSession, SessionRevoked, RevokedSessions> REVOKED_SESSIONS =
             new Singleton<>(
                     SHARED_REGION,
@@ -98,7 +108,7 @@ public final class Singletons {
                     revoked -> revoked.sessions().size() + " revoked sessions");
 
     public static final List<Singleton<?, ?, ?>> ALL =
-            List.of(MEMBERS, ACCOUNTS, ENCRYPTION, IMAGES, DRILLS, BACKUPS, REVOKED_SESSIONS);
+            List.of(MEMBERS, ACCOUNTS, ENCRYPTION, IMAGES, DRILLS, BACKUPS, BACKUP_LOCKS, REVOKED_SESSIONS);
 
     private final Map<String, Object> states = new ConcurrentHashMap<>();
 

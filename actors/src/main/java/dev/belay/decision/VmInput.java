@@ -59,6 +59,9 @@ public sealed interface VmInput {
      */
     record Revert(VmSpec spec, VmSpec from) implements Request {}
 
+    /** Gives a stopped VM back the disks that a revert replaced, which {@code spec} describes. */
+    record UndoRevert(VmSpec spec, VmSpec from, Remains disks) implements Request {}
+
     record Start() implements Request {}
 
     /** Starts a stopped VM from the ISO in this CD drive, for one boot. */

@@ -7,12 +7,15 @@ import java.util.concurrent.CompletionStage;
 
 /** The backups that this server can reach. Failures have a sentence for people. */
 public interface BackupStore {
-    /** Lists the newest backups of a VM in these directories. */
-    CompletionStage<List<ListedBackup>> list(VmName vm, String vmId, List<String> targets);
+    /** Lists the newest backups of a VM in these directories. Its IDs are separated by spaces. */
+    CompletionStage<List<ListedBackup>> list(VmName vm, String vmIds, List<String> targets);
 
     /** Verifies a backup and its chain. The last line has its {@code specification}. */
     CompletionStage<GuestLine> verify(String folder);
 
     /** Removes a backup. Its files stay for as long as later backups depend on them. */
     CompletionStage<Void> remove(String folder);
+
+    /** Sets what retention and {@link #remove} consult before they delete a backup. */
+    void guardWith(RemovalGuard guard);
 }

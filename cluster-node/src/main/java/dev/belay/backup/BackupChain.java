@@ -1,6 +1,7 @@
 package dev.belay.backup;
 
 import dev.belay.os.DurableFile;
+import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -56,28 +57,50 @@ public final class BackupChain {
     }
 
     /** Deletes a backup, or hides it until no other one depends on it. */
-    public static void remove(BackupDirectory backup) throws IOException {
+    public static void remove(BackupDirectory backup, RemovalGuard guard) throws IOException {
         var children = children(backup.path().resolveSibling(""), backup.vm());
-        DurableFile.write(backup.path().resolve(REMOVED), "");
-        deleteRemoved(backup, children);
+        guard.remove(
+                backup.path().toString(),
+                needed -> {
+                    requireUnused(backup, needed);
+                    DurableFile.write(backup.path().resolve(REMOVED), "");
+                    deleteRemoved(backup, children, needed);
+                });
+    }
+
+    static void requireUnused(BackupDirectory backup, Set<String> needed) throws IOException {
+        if (isAmong(backup, needed)) {
+            throw new IOException("a restore or a VM still needs its files");
+        }
+    }
+
+    private static boolean isAmong(BackupDirectory backup, Set<String> folders) {
+        return folders.stream()
+                .map(Path::of)
+                .map(BackupSeries::real)
+                .anyMatch(BackupSeries.real(backup.path())::equals);
     }
 
     /** Deletes this backup and then its ancestors, as far as they are removed and not needed. */
-    static void deleteRemoved(BackupDirectory backup, Map<String, Set<String>> children)
+    private static void deleteRemoved(
+            BackupDirectory backup, Map<String, Set<String>> children, Set<String> needed)
             throws IOException {
-        if (isRemoved(backup) && children.getOrDefault(backup.name(), Set.of()).isEmpty()) {
-            delete(backup, children);
+        if (isRemoved(backup)
+                && children.getOrDefault(backup.name(), Set.of()).isEmpty()
+                && !isAmong(backup, needed)) {
+            delete(backup, children, needed);
         }
     }
 
     /** Deletes a backup that has no children, and the removed ones that only it needed. */
-    static void delete(BackupDirectory backup, Map<String, Set<String>> children)
+    static void delete(
+            BackupDirectory backup, Map<String, Set<String>> children, Set<String> needed)
             throws IOException {
         var parent = backup.parent();
         backup.delete();
         if (parent.isPresent()) {
             children.getOrDefault(parent.get().name(), new HashSet<>()).remove(backup.name());
-            deleteRemoved(parent.get(), children);
+            deleteRemoved(parent.get(), children, needed);
         }
     }
 }

@@ -275,4 +275,16 @@ public record BackupDirectory(Path path) {
         Files.deleteIfExists(path.resolve(MANIFEST));
         Files.delete(path);
     }
+
+    /** Empties the CD drives of a specification, and returns whether any had a medium. */
+    public static boolean eject(ObjectNode spec) {
+        boolean hadOne = false;
+        for (var drive : spec.path("cdroms")) {
+            if (drive instanceof ObjectNode full && full.hasNonNull("image")) {
+                full.remove("image");
+                hadOne = true;
+            }
+        }
+        return hadOne;
+    }
 }

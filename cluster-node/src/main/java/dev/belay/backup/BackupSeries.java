@@ -4,7 +4,9 @@ import dev.belay.backup.BackupManifest.Origin;
 import dev.belay.decision.backup.Retention;
 import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;
+import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -124,9 +126,9 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
      * on.
      *
      * @param completed the backup that was just completed; it always stays
-     * @param needed directories with files that a VM still needs
+     * @param needed directories with files that a VM needed when the backup began
      */
-    public Pruned prune(BackupDirectory completed, int keep, Set<String> needed)
+    public Pruned prune(BackupDirectory completed, int keep, Set<String> needed, RemovalGuard guard)
             throws IOException {
         var newest =
                 origin(completed).orElseThrow(() -> new IOException(completed.path().toString()));
@@ -153,8 +155,6 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
                     "kept %d older backup(s) from an earlier VM or of unknown origin, such as %s; remove them manually when no longer needed"
                             .formatted(unproven.size(), unproven.getFirst()));
         }
-        var inUse =
-                needed.stream().map(Path::of).map(BackupSeries::real).collect(Collectors.toSet());
         var removed = new ArrayList<String>();
 
         var content = content(completed);
@@ -172,7 +172,7 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
                         .toList()) {
             var name = old.backup().name();
             if (children.getOrDefault(name, Set.of()).isEmpty()) {
-                remove(old.backup(), inUse, children)
+                remove(old.backup(), needed, guard, children)
                         .ifPresentOrElse(
                                 why -> warnings.addFirst(name + " was not removed: " + why),
                                 () -> removed.addFirst(name));
@@ -214,18 +214,23 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
 
     /** Returns why the backup stays; empty if it is gone. */
     private static Optional<String> remove(
-            BackupDirectory backup, Set<Path> inUse, Map<String, Set<String>> children) {
-        if (inUse.contains(real(backup.path()))) {
-            return Optional.of("a VM still needs its files");
-        }
+            BackupDirectory backup, Set<String> needed, RemovalGuard guard, Map<String, Set<String>> children) {
         try {
+            BackupChain.requireUnused(backup, needed);
             if (hasOtherFiles(backup, backup.images()::contains)) {
                 return Optional.of("it contains files that Belay did not write");
             }
-            BackupChain.delete(backup, children);
+            guard.remove(
+                    backup.path().toString(),
+                    neededNow -> {
+                        BackupChain.requireUnused(backup, neededNow);
+                        BackupChain.delete(backup, children, neededNow);
+                    });
             return Optional.empty();
-        } catch (IOException e) {
+        } catch (FileSystemException e) {
             return Optional.of("cannot delete " + e.getMessage());
+        } catch (IOException e) {
+            return Optional.of(String.valueOf(e.getMessage()));
         }
     }
 
@@ -265,7 +270,7 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
                         .orElse(0));
     }
 
-    private static Path real(Path directory) {
+    static Path real(Path directory) {
         try {
             return directory.toRealPath();
         } catch (IOException _) {

@@ -6,6 +6,7 @@ import dev.belay.decision.backup.BackupOrder;
 import dev.belay.model.BackupContext;
 import dev.belay.model.ByteCount;
 import dev.belay.os.DurableFile;
+import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.FileAlreadyExistsException;
@@ -205,7 +206,7 @@ public final class BackupWriter {
     }
 
     /** Applies retention. The new backup is good even if that fails. */
-    public BackupSeries.Pruned prune() {
+    public BackupSeries.Pruned prune(RemovalGuard guard) {
         var warnings = new ArrayList<String>();
         if (order.keep() > 0 && series.isEmpty()) {
             warnings.add(RETENTION_PAUSED);
@@ -213,7 +214,7 @@ public final class BackupWriter {
             try {
                 var pruned =
                         series.orElseThrow()
-                                .prune(new BackupDirectory(path), order.keep(), order.needed());
+                                .prune(new BackupDirectory(path), order.keep(), order.needed(), guard);
                 removed.addAll(pruned.removed());
                 warnings.addAll(pruned.warnings());
             } catch (IOException | UncheckedIOException e) {

@@ -5,6 +5,7 @@ import dev.belay.model.ListedBackup;
 import dev.belay.model.VmName;
 import dev.belay.replica.BackupStore;
 import dev.belay.replica.GuestLine;
+import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,8 +26,20 @@ public final class LocalBackups implements BackupStore {
     /** Storage that hangs must not collect threads. */
     private final Semaphore threads = new Semaphore(8);
 
+    private volatile RemovalGuard guard = RemovalGuard.NONE;
+
     @Override
-    public CompletionStage<List<ListedBackup>> list(VmName vm, String vmId, List<String> targets) {
+    public void guardWith(RemovalGuard guard) {
+        this.guard = guard;
+    }
+
+    public RemovalGuard guard() {
+        return guard;
+    }
+
+    @Override
+    public CompletionStage<List<ListedBackup>> list(VmName vm, String vmIds, List<String> targets) {
+        var ids = List.of(vmIds.split(" ", -1));
         return inThread(() -> {
             var found = new ArrayList<Map.Entry<BackupDirectory, BackupManifest>>();
             for (var target : targets) {
@@ -40,7 +53,7 @@ public final class LocalBackups implements BackupStore {
                         backup.manifest()
                                 .filter(manifest ->
                                         manifest.origin()
-                                                .filter(origin -> origin.vmId().equals(vmId))
+                                                .filter(origin -> ids.contains(origin.vmId()))
                                                 .isPresent())
                                 .ifPresent(manifest -> found.add(Map.entry(backup, manifest)));
                     }
@@ -104,7 +117,7 @@ public final class LocalBackups implements BackupStore {
                         () -> {
                             var backup = new BackupDirectory(Path.of(folder));
                             if (backup.manifest().isPresent()) {
-                                BackupChain.remove(backup);
+                                BackupChain.remove(backup, guard);
                             } else if (backup.hasManifest()) {
                                 throw new IOException(
                                         "Cannot read the manifest of "

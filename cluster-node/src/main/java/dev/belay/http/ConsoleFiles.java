@@ -50,6 +50,7 @@ final class ConsoleFiles extends AllDirectives {
                     "admin.js",
                     "app.js",
                     "background.js",
+                    "backups-page.js",
                     "backups.js",
                     "change.js",
                     "cluster.js",

@@ -106,6 +106,7 @@ final class Backups {
                                     case BackupJob.Offline disks -> offline(disks, release);
                                 },
                         shared.bulk(),
+                        shared.backups().guard(),
                         release);
         recent.keySet().removeIf(earlier -> !earlier.isActive());
         recent.put(backup, vm);

@@ -1,15 +1,14 @@
 package dev.belay.qemu;
 
-import dev.belay.model.ServerName;
-import dev.belay.decision.status.Concern;
-import dev.belay.decision.cluster.Transfer;
-import dev.belay.backup.LocalBackups;
 import dev.belay.cluster.QemuBuilds;
 import dev.belay.decision.Qemu;
 import dev.belay.decision.backup.BackupJob;
+import dev.belay.decision.cluster.Transfer;
+import dev.belay.decision.status.Concern;
 import dev.belay.decision.vm.fit.StartProofs;
 import dev.belay.model.Adopted;
 import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.Waiting;
@@ -59,7 +58,7 @@ final class QemuServerLook implements ServerLook {
 
     private final Backups backups;
     private final Verifications verifications;
-    private final BackupStore stored = new LocalBackups();
+    
     private final LoadHistory load = new LoadHistory();
     private final AtomicBoolean looked = new AtomicBoolean();
 
@@ -282,7 +281,7 @@ final class QemuServerLook implements ServerLook {
 
     @Override
     public BackupStore backups() {
-        return stored;
+        return shared.backups();
     }
 
     @Override

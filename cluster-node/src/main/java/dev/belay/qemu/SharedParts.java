@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.backup.LocalBackups;
 import dev.belay.cluster.OtherQemus;
 import dev.belay.model.VmName;
 import dev.belay.qemu.disk.BulkQueue;
@@ -31,6 +32,7 @@ record SharedParts(
         KnownReplicas replicas,
         QemuFolders qemus,
         Set<VmName> saved,
+        LocalBackups backups,
         ServerImages images,
         Confinement confinement,
         IntSupplier clusterVersion) {
@@ -55,6 +57,7 @@ record SharedParts(
                 replicas,
                 new QemuFolders(installation, others, replicas, clusterVersion),
                 ConcurrentHashMap.newKeySet(),
+                new LocalBackups(),
                 new ServerImages(settings, bulk),
                 new Confinement(settings, clusterVersion),
                 clusterVersion);

@@ -2,6 +2,7 @@
 import * as activity from './activity.js';
 import * as admin from './admin.js';
 import { forget } from './background.js';
+import * as backups from './backups-page.js';
 import { close, cluster, follow, look, open } from './cluster.js';
 import * as importing from './import.js';
 import { html, nothing, render } from './lit-html.js';
@@ -17,7 +18,7 @@ import * as vm from './vm.js';
 import * as whatIf from './what-if.js';
 import { time } from './words.js';
 
-const pages = { '': overview, activity, admin, import: importing, new: newVm, storage, vm, screen, server, terminal, 'what-if': whatIf };
+const pages = { '': overview, activity, admin, backups, import: importing, new: newVm, storage, vm, screen, server, terminal, 'what-if': whatIf };
 
 /** What the address asks for: a page, and the name of a VM or node. */
 function asked() {
@@ -53,7 +54,7 @@ function draw() {
         <nav aria-label="Pages">
           <a href="#/" aria-current=${page === '' ? 'page' : nothing}>Overview</a>
           <a href="#/what-if/${answers?.overview.nodes[0]?.name ?? ''}" aria-current=${page === 'what-if' ? 'page' : nothing}>What if</a>
-          ${[['storage', 'Storage'], ['activity', 'Activity'], ['admin', 'Administration']].map(([to, label]) => html`<a href="#/${to}" aria-current=${page === to ? 'page' : nothing}>${label}</a>`)}
+          ${[['storage', 'Storage'], ['backups', 'Backups'], ['activity', 'Activity'], ['admin', 'Administration']].map(([to, label]) => html`<a href="#/${to}" aria-current=${page === to ? 'page' : nothing}>${label}</a>`)}
           ${mayOrder(answers?.me) ? html`<a href="#/new" aria-current=${page === 'new' ? 'page' : nothing}>Create VM</a>` : nothing}
         </nav>
         ${answers?.me?.end ? html`<button @click=${logout}>Log out ${answers.me.name === 'token-file' ? nothing : answers.me.name}</button>` : nothing}

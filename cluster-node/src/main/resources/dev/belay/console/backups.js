@@ -1,5 +1,6 @@
 // A VM's snapshots, backups and backup schedule.
 import { latest, loaded } from './background.js';
+import { get, send } from './cluster.js';
 import { html, nothing } from './lit-html.js';
 import { button, given } from './orders.js';
 import { currentTasks } from './tasks.js';
@@ -8,7 +9,7 @@ import { bytes, time } from './words.js';
 /** @import { Session, Task, Vm } from './types.js' */
 
 /**
- * @typedef {{name: string, snapshot: boolean, created: string, folder: string, servers: string[], bytes: number, parent: ?string, problem: ?string}} Backup
+ * @typedef {{name: string, snapshot: boolean, created: string, folder: string, servers: string[], bytes: number, parent: ?string, problem: ?string, state: string, vmId: string, detaches: string[]}} Backup
  * @typedef {{vm: string, to: string, keep: ?number, at: string, zone: string, next: string, saved: ?{ended: string}, failed: ?{remark: string}}} Plan
  */
 
@@ -20,16 +21,16 @@ export const backups = (vm, me, tasks, plans) => {
   return html`<section id="backups"><h2>Backups and snapshots</h2>
     <p>${plan ? schedule(plan) : 'No backups are scheduled.'}</p>
     ${plan?.failed ? html`<p class="refusal">The last scheduled backup failed: ${plan.failed.remark}</p>` : nothing}
-    <p class="actions">${mayOrder(me) ? snapshot(vm) : nothing} ${operatesAllVms(me) ? html`${backUp(vm, plan)} ${clone(vm)}` : nothing}</p>
+    <p class="actions">${mayOrder(me) ? snapshot(vm) : nothing} ${operatesAllVms(me) ? html`${backUp(vm, plan)} ${clone(vm)}` : nothing} ${mayOrder(me) && vm.state === 'Stopped' ? undo(vm) : nothing}</p>
     ${currentTasks(tasks.filter((task) => task.vm === vm.name), me)}
-    ${loaded(`vms/${vm.name}/backups`, (/** @type {Backup[]} */ all) => {
+    ${loaded(`vms/${vm.name}/backups?all=true`, (/** @type {Backup[]} */ all) => {
     const rows = all.map((backup) => row(vm, me, backup));
     return html`${items(rows.slice(0, SHOWN), 'No backups or snapshots on servers that are up.')}
         ${rows.length > SHOWN ? html`<details><summary>${rows.length - SHOWN} older</summary>${items(rows.slice(SHOWN), '')}</details>` : nothing}`;
   })}</section>`;
 };
 
-const schedule = (/** @type {Plan} */ { to, keep, at, zone, next, saved }) =>
+export const schedule = (/** @type {Plan} */ { to, keep, at, zone, next, saved }) =>
   `Backed up daily at ${at} (${zone}) to ${to}, keeping ${keep ?? 'all'}.${saved ? ` Last backup: ${time(saved.ended)}.` : ''}${Date.parse(next) <= Date.now() ? ' A backup is running or queued.' : ''}`;
 
 const snapshot = (/** @type {Vm} */ { name }) => button('Take snapshot', {
@@ -41,7 +42,7 @@ const snapshot = (/** @type {Vm} */ { name }) => button('Take snapshot', {
 /** @type {(vm: Vm, plan?: Plan) => unknown} */
 const backUp = ({ name }, plan) => {
   const path = `vms/${name}/backup`;
-  const last = /** @type {Backup[] | undefined} */ (latest(`${path}s`))?.find((backup) => !backup.snapshot);
+  const last = /** @type {Backup[] | undefined} */ (latest(`${path}s?all=true`))?.find((backup) => !backup.snapshot);
   const to = { label: 'Directory on the servers', name: 'to', now: plan?.to ?? last?.folder.replace(/\/[^/]*$/, ''), placeholder: 'such as /backup', isRequired: true };
   return html`${button('Back up now', {
     title: `Back up ${name}`, path, text: 'Use storage that all servers share, such as an NFS mount.',
@@ -56,32 +57,83 @@ const backUp = ({ name }, plan) => {
       { label: 'Backups to keep', name: 'keep', now: `${plan ? plan.keep ?? '' : 7}`, placeholder: 'all' },
     ],
   })}
-  ${plan ? button('Remove schedule', { title: `Stop backing up ${name}?`, text: 'Existing backups are kept.', method: 'DELETE', path: `${path}/plan` }) : nothing}`;
+  ${plan ? removeSchedule(name) : nothing}`;
+};
+
+export const removeSchedule = (/** @type {string} */ name) =>
+  button('Remove schedule', { title: `Stop backing up ${name}?`, text: 'Existing backups are kept.', method: 'DELETE', path: `vms/${name}/backup/plan` });
+
+const undo = (/** @type {Vm} */ { name }) => button('Undo revert', {
+  title: `Undo the last revert of ${name}?`, method: 'DELETE', path: `vms/${name}/revert`,
+  text: 'The VM gets back the disks that the revert replaced. Its current disks are kept.',
+});
+
+/** Several snapshots may have one name, so requests use the directory. */
+export const reference = (/** @type {Backup} */ { folder, name }) => encodeURIComponent(folder || name);
+
+/** @type {(vm: string, backup: Backup) => string} */
+const pathOf = (vm, backup) => `vms/${vm}/backups/${reference(backup)}?vmId=${backup.vmId}`;
+
+/** @type {(vm: Vm, me: Session, plans: Plan[]) => unknown} */
+export const deleteButton = ({ name, adopted }, me, plans) => {
+  const path = `vms/${name}`;
+  const list = `${path}/backups?all=true`;
+  const choices = () => [['', 'Keep'], ['true', 'Remove']];
+  const mayHaveSnapshots = /** @type {Backup[] | undefined} */ (latest(list))?.some((backup) => backup.snapshot) ?? true;
+  return button('Delete', {
+    title: `Delete ${name}?`,
+    text: `${adopted ? `This also removes it from libvirt on all servers. To keep it there, run belay vm release ${name} instead.` : 'Its disks are kept, and a new VM with the same name can reuse them.'} Backups and kept snapshots stay under Backups.`,
+    inputs: [
+      ...(operatesAllVms(me) && plans.some((plan) => plan.vm === name) ? [{ label: 'Backup schedule', name: 'schedule', now: 'true', choices }] : []),
+      ...(mayHaveSnapshots ? [{ label: 'Snapshots', name: 'snapshots', choices }] : []),
+    ],
+    run: async (remove) => {
+      /** @type {?Backup[]} */
+      const all = remove.snapshots ? await get(list).catch(() => null) : [];
+      if (!all) return { problem: { detail: 'Cannot list the snapshots. Nothing was changed.', hint: 'Try again.' } };
+      const snapshots = all.filter((backup) => backup.snapshot).map((backup) => pathOf(name, backup));
+      // The VM comes first, so that a refused deletion removes nothing.
+      for (const step of [path, ...(remove.schedule ? [`${path}/backup/plan`] : []), ...snapshots]) {
+        const outcome = await send('DELETE', step);
+        if (outcome.problem) return outcome;
+      }
+      return {};
+    },
+  });
 };
 
 /** @type {(vm: Vm, from?: Backup) => unknown} */
 const clone = ({ name, adopted }, from) => button('Clone', {
-  title: `Clone ${from?.name ?? name}`, path: `vms/${name}/clone${from ? `?from=${encodeURIComponent(from.name)}` : ''}`,
+  title: `Clone ${from?.name ?? name}`, path: `vms/${name}/clone${from ? `?from=${reference(from)}` : ''}`,
   text: `The new VM is stopped and has new MAC addresses. A static IP address in the guest stays the same.${adopted ? " It has Belay's virtual hardware and is not in libvirt." : ''}`,
   inputs: [{ label: 'Name of the new VM', name: 'as', isRequired: true }],
 });
 
 /** @type {(vm: Vm, me: Session, backup: Backup) => unknown} */
 const row = (vm, me, backup) => {
-  const name = encodeURIComponent(backup.name);
   const verb = backup.snapshot ? 'Revert' : 'Restore';
+  const detached = backup.detaches.length ? ` These disks were added since, and are detached: ${backup.detaches.join(', ')}.` : '';
+  return backupItem(vm.name, me, backup, html`${mayOrder(me) ? button(verb, {
+    title: `${verb} ${vm.name} to ${backup.name}?`, path: `vms/${vm.name}/revert?to=${reference(backup)}`,
+    text: `${vm.desired === 'RUNNING' ? 'The VM is powered off and started again. ' : ''}It loses all changes since ${time(backup.created)}.${detached} You can undo this until you remove the replaced disks under Storage.`,
+  }) : nothing}
+    ${operatesAllVms(me) ? clone(vm, backup) : nothing}`);
+};
+
+/** @type {Record<string, string>} */
+const PROBLEMS = { SAVED: 'Damaged', FAILED: 'Failed', UNAVAILABLE: 'Unavailable', MISSING: 'Missing' };
+
+/** @type {(vm: string, me: Session, backup: Backup, actions: unknown) => unknown} */
+export const backupItem = (vm, me, backup, actions) => {
   const kind = backup.snapshot ? 'Snapshot' : backup.parent ? 'Incremental backup' : 'Full backup';
+  if (backup.state === 'SAVING') return item(backup.name, `${kind}, ${time(backup.created)}, being saved`, nothing);
   return item(
     backup.name,
-    html`${kind}, ${time(backup.created)}, ${bytes(backup.bytes)}, on ${backup.servers.join(', ')}
-      ${backup.problem ? html`<span class="refusal">✕ Damaged: ${backup.problem}</span>` : nothing}`,
-    html`${mayOrder(me) && !backup.problem ? button(verb, {
-      title: `${verb} ${vm.name} to ${backup.name}?`, path: `vms/${vm.name}/revert?to=${name}`,
-      text: `${vm.desired === 'RUNNING' ? 'The VM is powered off and started again. ' : ''}It loses all changes since ${time(backup.created)}. The replaced disks are kept until you remove them under Storage.`,
-    }) : nothing}
-    ${operatesAllVms(me) && !backup.problem ? clone(vm, backup) : nothing}
+    html`${kind}, ${time(backup.created)}${backup.servers.length ? `, ${bytes(backup.bytes)}, on ${backup.servers.join(', ')}` : ''}
+      ${backup.problem ? html`<span class="refusal">✕ ${PROBLEMS[backup.state]}: ${backup.problem}</span>` : nothing}`,
+    html`${backup.problem ? nothing : actions}
     ${(backup.snapshot ? mayOrder(me) : operatesAllVms(me)) ? button('Remove', {
-    title: `Remove ${backup.name}?`, method: 'DELETE', path: `vms/${vm.name}/backups/${name}`,
+    title: `Remove ${backup.name}?`, method: 'DELETE', path: pathOf(vm, backup),
     text: 'This cannot be undone. Its space is freed once no later one depends on it.',
   }) : nothing}`,
   );

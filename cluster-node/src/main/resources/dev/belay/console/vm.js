@@ -1,4 +1,4 @@
-import { backups } from './backups.js';
+import { backups, deleteButton } from './backups.js';
 import { change } from './change.js';
 import { devices } from './devices.js';
 import { html, nothing } from './lit-html.js';
@@ -21,7 +21,7 @@ export function view({ overview: { nodes, vms }, me, vm, failovers, tasks, plans
   const { sign, word, tone } = said(line);
   return html`
     ${headline(tone, sign, `${name} is ${word}`, vm.explanation)}
-    <p class="actions">${mayOrder(me) ? html`${orders(vm, nodes)} ${change(vm)}` : nothing}
+    <p class="actions">${mayOrder(me) ? html`${orders(vm, nodes, deleteButton(vm, me, plans))} ${change(vm)}` : nothing}
       ${mayOrder(me) && vm.screen && vm.primary ? html`<a class="button" href="#/screen/${name}">Screen</a>` : nothing}
       ${vm.adopted ? nothing : html`<a class="button" href="#/terminal/${name}">Serial console</a>`}</p>
     ${map(nodes.map((node) => ({ ...node, ifItDies: null })), [line])}
@@ -44,7 +44,7 @@ export function view({ overview: { nodes, vms }, me, vm, failovers, tasks, plans
     <p class="actions"><a class="button" href="#/activity/${name}">Events of ${name}</a></p>`;
 }
 
-function orders({ name, desired, state, level, primary, secondary, adopted }, nodes) {
+function orders({ name, desired, state, level, primary, secondary }, nodes, remove) {
   const path = `vms/${name}`;
   const abrupt = 'The guest will not shut down cleanly. Data not yet written to disk will be lost.';
   const forced = html`${button('Power off', { title: `Power off ${name}?`, text: abrupt, path: `${path}/stop?kill=true` })}
@@ -53,7 +53,7 @@ function orders({ name, desired, state, level, primary, secondary, adopted }, no
   if (state === 'Stopping' || (desired === 'STOPPED' && state !== 'Stopped')) return html`${reboot} ${forced}`;
   if (desired === 'STOPPED') {
     return html`${button('Start', { title: `Start ${name}?`, text: 'Belay selects the server automatically.', path: `${path}/start` })}
-      ${button('Delete', { title: `Delete ${name}?`, text: adopted ? `This also removes it from libvirt on all servers. To keep it there, run belay vm release ${name} instead.` : 'Its disks are kept, and a new VM with the same name can reuse them.', method: 'DELETE', path })}`;
+      ${remove}`;
   }
   const others = nodes.filter((node) => node.role === 'server' && node.name !== primary && !isLost(node));
   return html`${button('Shut down', { title: `Shut down ${name}?`, text: 'If the guest does not shut down in time, the VM is powered off.', path: `${path}/stop` })}

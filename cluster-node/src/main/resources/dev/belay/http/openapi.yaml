@@ -1254,6 +1254,45 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         default: {$ref: '#/components/responses/Failure'}
+  /backups/deleted:
+    get:
+      tags: [VMs]
+      operationId: listDeletedVms
+      x-role: viewer
+      summary: List deleted VMs that left backups or snapshots
+      responses:
+        '200': {description: Most recently deleted first, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/DeletedVm'}}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
+  /backup-pins/{name}:
+    parameters: [{name: name, in: path, required: true, description: A unique name that the client chooses, schema: {type: string}}]
+    put:
+      tags: [VMs]
+      operationId: pinBackup
+      x-role: operator
+      summary: Protect a backup from retention and removal for 15 minutes
+      description: >-
+        Repeat the request to renew the pin. Requires the operator role for all VMs. Has no effect until the update from 0.3.0 is final.
+      parameters:
+        - {name: folder, in: query, required: true, description: The absolute path of the backup, schema: {type: string}}
+      responses:
+        '204': {description: Pinned}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    delete:
+      tags: [VMs]
+      operationId: unpinBackup
+      x-role: operator
+      summary: Release a pin
+      responses:
+        '204': {description: Released or left to expire}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        default: {$ref: '#/components/responses/Failure'}
   /vms/{name}/backups:
     parameters: [{$ref: '#/components/parameters/vm'}]
     get:
@@ -1262,7 +1301,10 @@ paths:
       x-role: viewer
       summary: List a VM's backups and snapshots
       description: >-
-        Newest first, up to 200 for each server. Those that only an unreachable server has are missing.
+        Newest first, up to 200 for each server. Backups that only an unreachable server has are missing.
+      parameters:
+        - {name: vmId, in: query, description: 'Selects a deleted VM with this name, as listed by GET /backups/deleted', schema: {type: string}}
+        - {name: all, in: query, description: Include snapshots whose state is not SAVED, schema: {type: boolean, default: false}}
       responses:
         '200': {description: OK, content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Backup'}}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -1271,7 +1313,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Failure'}
   /vms/{name}/backups/{backup}:
-    parameters: [{$ref: '#/components/parameters/vm'}, {name: backup, in: path, required: true, description: The name of a snapshot or backup, schema: {type: string}}]
+    parameters: [{$ref: '#/components/parameters/vm'}, {name: backup, in: path, required: true, description: The name or directory of a snapshot or backup, schema: {type: string}}]
     delete:
       tags: [VMs]
       operationId: removeBackup
@@ -1279,6 +1321,8 @@ paths:
       summary: Remove a snapshot or backup
       description: >-
         Its files stay until no later one depends on them. Removing a backup requires the operator role for all VMs.
+      parameters:
+        - {name: vmId, in: query, description: 'Selects a deleted VM with this name, as listed by GET /backups/deleted', schema: {type: string}}
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Backup'}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -1317,7 +1361,42 @@ paths:
       description: >-
         Verifies it first. The last line means that the revert is stored; the VM is then powered off and, if it was running, started again.
       parameters:
-        - {name: to, in: query, required: true, description: The name of a snapshot or backup, schema: {type: string}}
+        - {name: to, in: query, required: true, description: The name or directory of a snapshot or backup, schema: {type: string}}
+      responses:
+        '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/TaskStep'}}}}
+        '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+    delete:
+      tags: [VMs]
+      operationId: undoRevert
+      x-role: operator
+      summary: Return a stopped VM to the disks that its last revert replaced
+      responses:
+        '202': {description: Committed to the cluster log, content: {application/json: {schema: {$ref: '#/components/schemas/VM'}}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Failure'}
+  /vms/{name}/restore:
+    parameters: [{$ref: '#/components/parameters/vm'}]
+    post:
+      tags: [VMs]
+      operationId: restoreVm
+      x-role: operator
+      summary: Recreate a deleted VM from a backup or snapshot
+      description: >-
+        Verifies it first, and creates a stopped VM. Requires the operator role for all VMs.
+      parameters:
+        - {name: vmId, in: query, description: 'Selects a deleted VM with this name, as listed by GET /backups/deleted', schema: {type: string}}
+        - {name: from, in: query, required: true, description: The name or directory of a snapshot or backup, schema: {type: string}}
+        - {name: as, in: query, description: Another name. The VM then gets new MAC addresses and a new UUID, schema: {type: string}}
       responses:
         '200': {description: Started. The schema describes one line of the stream, content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/TaskStep'}}}}
         '202': {description: 'With the header Prefer: respond-async, the work continues as a task', content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
@@ -1744,7 +1823,7 @@ components:
         remark: {type: string, description: 'Human-readable details: the error, or the server that made the backup and any warnings'}
     Backup:
       type: object
-      required: [name, snapshot, series, created, folder, servers, bytes, parent, problem]
+      required: [name, snapshot, series, created, folder, servers, bytes, parent, problem, state, vmId, detaches]
       properties:
         name: {type: string}
         snapshot: {type: boolean}
@@ -1755,6 +1834,17 @@ components:
         bytes: {type: integer, format: int64, description: The size of its own files}
         parent: {type: string, nullable: true, description: The backup that it depends on. Null for a full one}
         problem: {type: string, nullable: true, description: Why it cannot be restored}
+        state: {type: string, enum: [SAVED, SAVING, FAILED, UNAVAILABLE, MISSING], description: See docs/snapshots.md}
+        vmId: {type: string, description: Tells its VM from others with the same name}
+        detaches: {type: array, items: {type: string}, description: The disks that a revert to it would detach}
+    DeletedVm:
+      type: object
+      required: [vm, vmId, deleted, directories]
+      properties:
+        vm: {$ref: '#/components/schemas/VmName'}
+        vmId: {type: string}
+        deleted: {type: string, format: date-time}
+        directories: {type: array, items: {type: string}, description: Where its backups and snapshots were stored}
     Load:
       type: object
       required: [at, cpuPercent, memoryBytes, diskReadBytes, diskWriteBytes, networkInBytes, networkOutBytes, diskFreeBytes, diskTotalBytes]

@@ -3,12 +3,14 @@ package dev.belay.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -26,7 +28,7 @@ class BackupChainTest {
         writer.chooseParent();
         var warning = writer.verifyParent(_ -> {});
         writer.complete(512, _ -> {});
-        writer.prune();
+        writer.prune(RemovalGuard.NONE);
         return warning;
     }
 
@@ -37,7 +39,7 @@ class BackupChainTest {
             assertThat(save(number, 4)).isEmpty();
             var all = BackupDirectory.in(target);
             if (number > 20 && random.nextInt(3) == 0) {
-                BackupChain.remove(all.get(random.nextInt(all.size())));
+                BackupChain.remove(all.get(random.nextInt(all.size())), RemovalGuard.NONE);
             }
             assertThat(BackupDirectory.in(target))
                     .allSatisfy(kept ->
@@ -54,9 +56,9 @@ class BackupChainTest {
         save(1, 0);
         save(2, 0);
 
-        BackupChain.remove(backup(1));
+        BackupChain.remove(backup(1), RemovalGuard.NONE);
         assertThat(backup(1).path()).exists();
-        BackupChain.remove(backup(2));
+        BackupChain.remove(backup(2), RemovalGuard.NONE);
         assertThat(target).isEmptyDirectory();
     }
 
@@ -89,7 +91,7 @@ class BackupChainTest {
 
         save(3, 1);
         save(4, 1);
-        BackupChain.remove(backup(1));
+        BackupChain.remove(backup(1), RemovalGuard.NONE);
 
         assertThat(backup(1).path()).exists();
         assertThat(backup(3).path()).doesNotExist();
@@ -99,5 +101,19 @@ class BackupChainTest {
                                 .toCompletableFuture()
                                 .join())
                 .hasMessageContaining("Nothing was removed");
+    }
+
+    @Test
+    void aChainThatIsPinnedDuringABackupIsNotPruned() throws IOException {
+        save(1, 0);
+        save(2, 0);
+        var writer = new TestBackups(target).begin("web-3", TestBackups.history("a", "web1", "manual"), 1);
+        writer.complete(512, _ -> {});
+
+        var pruned = writer.prune((_, removal) -> removal.run(Set.of(backup(2).path().toString())));
+
+        assertThat(pruned.warnings()).singleElement().asString().contains("web-2", "still needs");
+        assertThat(BackupDirectory.in(target)).hasSize(3);
+        assertThat(writer.prune(RemovalGuard.NONE).removed()).containsExactly("web-1", "web-2");
     }
 }

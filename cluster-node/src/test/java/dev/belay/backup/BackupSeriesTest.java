@@ -3,6 +3,7 @@ package dev.belay.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.model.BackupContext;
+import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -50,7 +51,7 @@ class BackupSeriesTest {
         var slow = backups.begin("slow", OURS, 1);
         backups.save("later", OURS, 1);
         slow.complete(512, _ -> {});
-        assertThat(slow.prune().removed()).isEmpty();
+        assertThat(slow.prune(RemovalGuard.NONE).removed()).isEmpty();
     }
 
     @Test

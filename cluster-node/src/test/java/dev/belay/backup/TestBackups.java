@@ -3,6 +3,7 @@ package dev.belay.backup;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.model.BackupContext;
 import dev.belay.model.BackupOptions;
+import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -43,7 +44,7 @@ public record TestBackups(Path target) {
         var writer = begin(name, history, keep, needed);
         writer.removeAbandoned();
         writer.complete(512, _ -> {});
-        return writer.prune();
+        return writer.prune(RemovalGuard.NONE);
     }
 
     public List<String> names() throws IOException {

@@ -1,6 +1,5 @@
 package dev.belay.http;
 
-import dev.belay.decision.cluster.Transfer;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
@@ -35,6 +34,7 @@ import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.cluster.Outlook;
+import dev.belay.decision.cluster.Transfer;
 import dev.belay.decision.drill.Drill;
 import dev.belay.decision.drill.plan.DrillPlanInput;
 import dev.belay.decision.image.ImageInput;
@@ -64,6 +64,7 @@ import dev.belay.feature.adoption.AdoptionFeature;
 import dev.belay.feature.alert.AlertFeature;
 import dev.belay.feature.alert.Delivery;
 import dev.belay.feature.backup.BackupFeature;
+import dev.belay.feature.backup.SnapshotRecorder;
 import dev.belay.feature.drill.DrillFeature;
 import dev.belay.feature.drill.Drills;
 import dev.belay.feature.encryption.EncryptionFeature;
@@ -203,6 +204,7 @@ public final class FakeAdmin
                     List.of());
     private Qemu ofBeta = QEMU;
     private Instant now = START;
+    private final BackupHistory history = new BackupHistory();
     private final Singletons singletons = new Singletons();
 
     /** Alpha is the first node of a cluster that was founded without a list. */
@@ -380,7 +382,10 @@ public final class FakeAdmin
             case Rejected(var reason, var message) -> new Reply.Refused<>(reason, message);
             case Accepted(var events, var actions) -> {
                 for (var event : events) {
-                    vms.put(vm.value(), VmHistory.apply(state(vm), event));
+                    var before = state(vm);
+                    vms.put(vm.value(), VmHistory.apply(before, event));
+                    history.apply(new JournalFeed.Entry(0, "vm|" + vm, 0, event));
+                    history.apply(before, event, state(vm));
                     feed.append("vm|" + vm, event);
                 }
                 if (serversObey) {
@@ -858,7 +863,7 @@ public final class FakeAdmin
                         ServerFeature.resources(api, this::readmit),
                         StatusFeature.resources(api, feed, local),
                         AccessFeature.resources(api, this),
-                        BackupFeature.resources(api, this::backUp, new BackupHistory()),
+                        BackupFeature.resources(api, this::backUp, history, new SnapshotRecorder(this, this, history.owners(), ALPHA)),
                         DrillFeature.resources(api, this),
                         EncryptionFeature.resources(api),
                         UpgradeFeature.resources(api, this, () -> Optional.of("a")),

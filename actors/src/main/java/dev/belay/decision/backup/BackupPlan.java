@@ -79,7 +79,7 @@ public record BackupPlan(
         }
     }
 
-    static BackupPlan of(VmName vm, Daily daily, Instant since) {
+    public static BackupPlan of(VmName vm, Daily daily, Instant since) {
         return new BackupPlan(vm, daily, since, Optional.empty(), Optional.empty(), 0);
     }
 

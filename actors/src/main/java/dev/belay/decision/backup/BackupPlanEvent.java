@@ -24,4 +24,21 @@ public sealed interface BackupPlanEvent {
 
     /** A backup is complete, whether scheduled or manual. */
     record BackupStored(Instant at, VmName vm, StoredBackup backup) implements BackupPlanEvent {}
+
+    /** A step in the life of a snapshot. */
+    sealed interface SnapshotEvent extends BackupPlanEvent {
+        SnapshotRecord snapshot();
+    }
+
+    record SnapshotStarted(Instant at, VmName vm, SnapshotRecord snapshot)
+            implements SnapshotEvent {}
+
+    record SnapshotSaved(Instant at, VmName vm, SnapshotRecord snapshot) implements SnapshotEvent {}
+
+    record SnapshotFailed(Instant at, VmName vm, SnapshotRecord snapshot)
+            implements SnapshotEvent {}
+
+    /** A backup or snapshot was removed other than by retention. One never saved has no folder. */
+    record BackupRemoved(Instant at, VmName vm, String vmId, String name, String folder)
+            implements BackupPlanEvent {}
 }

@@ -28,4 +28,12 @@ public sealed interface BackupPlanInput {
 
     /** A node reports where a completed backup is, and what retention removed. */
     record RecordBackup(VmName vm, StoredBackup backup) implements BackupPlanInput {}
+
+    record RecordSnapshot(VmName vm, SnapshotRecord snapshot) implements BackupPlanInput {}
+
+    record RemoveBackup(VmName vm, String vmId, String name, String folder)
+            implements BackupPlanInput {}
+
+    /** Drops the results of the schedule that was set at {@code planned}, for a new VM. */
+    record RestartSchedule(VmName vm, Instant planned) implements BackupPlanInput {}
 }

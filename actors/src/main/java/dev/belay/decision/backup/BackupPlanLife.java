@@ -41,6 +41,19 @@ public final class BackupPlanLife {
             case PlanBackups(var vm, var daily) -> accepted(new BackupsPlanned(at, vm, daily));
             case BackupPlanInput.RecordBackup(var vm, var backup) ->
                     accepted(new BackupPlanEvent.BackupStored(at, vm, backup));
+            case BackupPlanInput.RecordSnapshot(var vm, var snapshot) when snapshot.pending() ->
+                    accepted(new BackupPlanEvent.SnapshotStarted(at, vm, snapshot));
+            case BackupPlanInput.RecordSnapshot(var vm, var snapshot) when snapshot.failed() ->
+                    accepted(new BackupPlanEvent.SnapshotFailed(at, vm, snapshot));
+            case BackupPlanInput.RecordSnapshot(var vm, var snapshot) ->
+                    accepted(new BackupPlanEvent.SnapshotSaved(at, vm, snapshot));
+            case BackupPlanInput.RemoveBackup(var vm, var id, var name, var folder) ->
+                    accepted(new BackupPlanEvent.BackupRemoved(at, vm, id, name, folder));
+            case BackupPlanInput.RestartSchedule(var vm, var planned) ->
+                    state.of(vm).filter(plan -> plan.since().equals(planned)).isPresent()
+                            ? accepted(
+                                    new BackupsPlanned(at, vm, state.of(vm).map(BackupPlan::daily)))
+                            : new Ignored<>("the schedule has changed");
             case TellBackup told ->
                     told.isNewTo(state)
                             ? accepted(new BackupTried(at, told.vm(), told.tried()))
@@ -57,7 +70,9 @@ public final class BackupPlanLife {
         return switch (event) {
             case BackupsPlanned(var at, var vm, var daily) ->
                     state.with(vm, daily.map(wish -> BackupPlan.of(vm, wish, at)));
-            case BackupPlanEvent.BackupStored _ -> state;
+            case BackupPlanEvent.BackupStored _,
+                    BackupPlanEvent.SnapshotEvent _,
+                    BackupPlanEvent.BackupRemoved _ -> state;
             case BackupTried(_, var vm, var tried) ->
                     state.with(vm, state.of(vm).map(plan -> plan.after(tried)));
         };

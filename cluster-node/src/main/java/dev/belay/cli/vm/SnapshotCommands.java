@@ -1,17 +1,23 @@
 package dev.belay.cli.vm;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.cli.client.ApiClient;
+import dev.belay.cli.backup.BackupList;
 import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.Session;
-import dev.belay.cli.common.Table;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 /** {@code belay vm snapshot}, {@code snapshots}, {@code revert} and {@code clone}. */
 final class SnapshotCommands {
@@ -74,73 +80,51 @@ final class SnapshotCommands {
         @Option(
                 names = "--remove",
                 paramLabel = "<snapshot>",
-                description = "Remove this snapshot or backup of the VM")
+                description = "Remove this snapshot or backup of the VM, by name or directory")
         private Optional<String> remove = Optional.empty();
+
+        @Option(names = "--deleted", description = "Those of deleted VMs, even if a new VM has the name")
+        private boolean deleted;
+
+        @Option(names = "--all", description = "With --json: include pending, failed and unavailable snapshots")
+        private boolean all;
 
         @Override
         public Integer call() {
             return run(session -> {
-                if (remove.isPresent()) {
-                    var answer =
-                            session.client()
-                                    .change(
-                                            "DELETE",
-                                            ApiPaths.vm(name.orElse(""))
-                                                    + "/backups/"
-                                                    + ApiPaths.encoded(remove.get()));
-                    session.printLine(answer, () -> remove.get() + " was removed.");
-                } else {
-                    list(
-                            session,
-                            name.isPresent()
-                                    ? List.of(name.get())
-                                    : session.client()
-                                            .get("/vms")
-                                            .body()
-                                            .valueStream()
-                                            .map(vm -> vm.path("name").asText())
-                                            .toList(),
-                            true);
+                var list = new BackupList(session);
+                boolean isDeleted = deleted || (name.isPresent() && list.isDeleted(name.get()));
+                if (remove.isEmpty()) {
+                    list.print(isDeleted ? list.ofDeleted(name) : ofExisting(list), true, all);
+                    return;
                 }
+                var path = ApiPaths.vm(name.orElse("")) + "/backups/" + ApiPaths.encoded(remove.get());
+                session.printLine(
+                        isDeleted ? list.remove(findDeleted(list, remove.get())) : session.client().change("DELETE", path),
+                        () -> remove.get() + " was removed.");
             });
         }
-    }
 
-    static void list(Session session, List<String> vms, boolean onlySnapshots)
-            throws InterruptedException {
-        var rows = ApiClient.MAPPER.createArrayNode();
-        for (var vm : vms) {
-            for (var backup : session.client().get(ApiPaths.vm(vm) + "/backups").body()) {
-                if (!onlySnapshots || backup.path("snapshot").asBoolean()) {
-                    rows.addObject().put("vm", vm).setAll((ObjectNode) backup);
-                }
+        private List<ObjectNode> ofExisting(BackupList list) throws InterruptedException {
+            if (name.isPresent()) {
+                return list.ofExisting(name.get());
             }
+            var rows = new ArrayList<ObjectNode>();
+            for (var vm : list.session().client().get("/vms").body()) {
+                rows.addAll(list.ofExisting(vm.path("name").asText()));
+            }
+            return rows;
         }
-        if (session.json()) {
-            session.println(rows.toString());
-        } else if (rows.isEmpty()) {
-            session.println(
-                    "There are no %s on servers that are up."
-                            .formatted(onlySnapshots ? "snapshots" : "backups or snapshots"));
-        } else {
-            rows.forEach(row ->
-                    ((ObjectNode) row)
-                            .put(
-                                    "created",
-                                    row.path("created").asText().replaceFirst("\\.\\d+", ""))
-                            .put("sizeMiB", Math.ceilDiv(row.path("bytes").asLong(), 1 << 20))
-                            .put("type", row.hasNonNull("parent") ? "incremental" : "full"));
-            Table.print(
-                    session.out(),
-                    rows,
-                    "vm",
-                    "name",
-                    "series",
-                    "created",
-                    "type",
-                    "sizeMiB",
-                    "servers",
-                    "problem");
+
+        private ObjectNode findDeleted(BackupList list, String snapshot) throws InterruptedException {
+            var matches = BackupList.named(list.ofDeleted(name), snapshot);
+            if (matches.size() != 1) {
+                throw new CliException(
+                        "Deleted VMs with this name have %d snapshots or backups named '%s'. Nothing was changed."
+                                .formatted(matches.size(), snapshot),
+                        "Specify a folder from: belay vm backups %s --deleted".formatted(name.orElseThrow()));
+            }
+            return matches.getFirst();
         }
     }
 
@@ -157,9 +141,17 @@ final class SnapshotCommands {
 
         @Parameters(
                 index = "1",
+                arity = "0..1",
                 paramLabel = "<snapshot>",
                 description = "Snapshot name, or the name or directory of one of this VM's backups")
         private String snapshot = "";
+
+        @Option(names = "--undo", description = "Return to the disks that the last revert replaced. The VM must be stopped, and its current disks are kept")
+        private boolean undo;
+
+        @Spec
+        @SuppressWarnings("NullAway.Init") // picocli sets it
+        private CommandSpec command;
 
         @Option(
                 names = {"-y", "--yes"},
@@ -170,12 +162,16 @@ final class SnapshotCommands {
 
         @Override
         public Integer call() {
+            if (undo != snapshot.isEmpty()) {
+                throw new ParameterException(command.commandLine(), "Specify either <snapshot> or --undo");
+            }
+            if (undo) {
+                return run(this::undo);
+            }
             return run(session -> {
                 var before = session.client().get(ApiPaths.vm(name)).body();
                 if (!yes) {
-                    session.confirm(
-                            "Power off %s and discard all changes since %s?"
-                                    .formatted(name, snapshot));
+                    session.confirm(question(session));
                 }
                 session.finish(
                         session.client()
@@ -186,7 +182,7 @@ final class SnapshotCommands {
                                                 + ApiPaths.encoded(snapshot)),
                         "Verifying " + snapshot);
                 session.report(
-                        "Reverting %1$s to %2$s. The replaced disks are kept, and use space until you remove them: belay vm disks %1$s"
+                        "Reverting %1$s to %2$s. The replaced disks are kept, and use space until you remove them (belay vm disks %1$s). To return to them: belay vm revert %1$s --undo"
                                 .formatted(name, snapshot));
                 boolean runs = before.path("desired").asText().equals("RUNNING");
                 VmOutput.tell(
@@ -197,6 +193,24 @@ final class SnapshotCommands {
                                 name,
                                 session.client().get(ApiPaths.vm(name))));
             });
+        }
+
+        private String question(Session session) throws InterruptedException {
+            var detached =
+                    BackupList.named(new BackupList(session).ofExisting(name), snapshot).stream()
+                            .flatMap(row -> row.path("detaches").valueStream())
+                            .map(JsonNode::asText)
+                            .collect(Collectors.joining(", "));
+            return "Power off %s and discard all changes since %s%s?"
+                    .formatted(name, snapshot, detached.isEmpty() ? "" : ", detaching the disks added since (" + detached + ")");
+        }
+
+        private void undo(Session session) throws InterruptedException {
+            var answer = session.client().change("DELETE", ApiPaths.vm(name) + "/revert");
+            VmOutput.warn(session, answer.body());
+            session.printLine(
+                    answer,
+                    () -> "%1$s has its disks from before the revert again. To start it: belay vm start %1$s".formatted(name));
         }
     }
 

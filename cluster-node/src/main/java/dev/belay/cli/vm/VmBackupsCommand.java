@@ -1,6 +1,7 @@
 package dev.belay.cli.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.cli.backup.BackupList;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.common.Table;
 import java.io.PrintWriter;
@@ -10,6 +11,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code belay vm backups}. */
@@ -23,10 +25,17 @@ final class VmBackupsCommand extends VmSubcommand {
     @Parameters(arity = "0..1", paramLabel = "<name>", description = "VM name")
     private Optional<String> name = Optional.empty();
 
+    @Option(names = "--deleted", description = "List the backups and snapshots of deleted VMs, even if a new VM has the name")
+    private boolean deleted;
+
     @Override
     public Integer call() {
-        if (name.isPresent()) {
-            return run(session -> SnapshotCommands.list(session, List.of(name.get()), false));
+        if (name.isPresent() || deleted) {
+            return run(session -> {
+                var list = new BackupList(session);
+                boolean isDeleted = deleted || list.isDeleted(name.get());
+                list.print(isDeleted ? list.ofDeleted(name) : list.ofExisting(name.get()), false, false);
+            });
         }
         return run(session -> {
             var answer = session.client().get("/backups");

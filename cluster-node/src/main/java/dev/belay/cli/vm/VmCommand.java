@@ -399,8 +399,10 @@ public final class VmCommand extends ApiCommand {
     int delete(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Option(names = "--force", description = "Power off the VM first if it is running")
-                    boolean force) {
+                    boolean force,
+            @Mixin DeleteBackupOptions backups) {
         return target.run(session -> {
+            var snapshots = backups.snapshots(session, name);
             var mirrored = session.client().find(ApiPaths.vm(name)).filter(VmCommand::isMirrored);
             var answer = session.client().change("DELETE", ApiPaths.vm(name) + "?force=" + force);
             if (isGone(answer)) {
@@ -416,6 +418,7 @@ public final class VmCommand extends ApiCommand {
                                         : "The VM's mirrored disks were kept. To reuse them: belay vm create -f <file> --with-old-disks. To list or remove them: belay vm disks %s."
                                                 .formatted(name));
             }
+            backups.cleanUp(session, name, snapshots);
         });
     }
 

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.backup.BackupManifest;
 import dev.belay.cli.backup.BackupCheck;
+import dev.belay.cli.backup.BackupPin;
 import dev.belay.cli.backup.ImageReadCheck;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.Answer;
@@ -105,11 +106,18 @@ final class VmRestoreCommand extends VmSubcommand {
             }
             refuseForeign(session, backup, name);
         }
+        try (var _ = new BackupPin(session, backup.path())) {
+            restore(session, backup, name, existing.isPresent());
+        }
+    }
+
+    private void restore(Session session, BackupDirectory backup, String name, boolean exists)
+            throws InterruptedException {
         verify(session, backup);
         var spec = specification(session, backup);
         var path = "/vms?start=" + !noStart;
         Answer answer;
-        if (existing.isPresent()) {
+        if (exists) {
             create(session, "/vms?dryRun=true", spec);
             if (backup.manifest().isEmpty()) {
                 ImageReadCheck.of(backup, session.err());
@@ -177,7 +185,7 @@ final class VmRestoreCommand extends VmSubcommand {
                 throw e;
             }
             // An installer ISO that is long gone must not prevent a restore.
-            if (eject(spec)) {
+            if (BackupDirectory.eject(spec)) {
                 var answer = create(session, path, spec);
                 session.err()
                         .println(
@@ -226,18 +234,6 @@ final class VmRestoreCommand extends VmSubcommand {
         return new CliException(
                 "The VM '%s' already exists. Nothing was changed.".formatted(name),
                 "Add --replace to roll it back to this backup, or --as <name> to restore a second VM.");
-    }
-
-    /** Returns whether any drive had a medium. */
-    private static boolean eject(ObjectNode spec) {
-        boolean hadOne = false;
-        for (var drive : spec.path("cdroms")) {
-            if (drive instanceof ObjectNode full && full.hasNonNull("image")) {
-                full.remove("image");
-                hadOne = true;
-            }
-        }
-        return hadOne;
     }
 
     private static ObjectNode read(Path edited) {

@@ -1,11 +1,11 @@
 package dev.belay.feature.backup;
 
-import dev.belay.cluster.BackupHistory;
-import dev.belay.feature.vm.VmResource;
-import dev.belay.http.ApiContext;
-import dev.belay.http.Problem;
-import dev.belay.http.ProblemException;
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.ServerQueries;
+import dev.belay.cluster.BackupOwner;
+import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.http.Query;
+import dev.belay.model.BackupOptions;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -14,19 +14,37 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
 
-/** Finds a VM's backups and snapshots by asking the servers, which read the directories. */
-public record BackupCatalog(ApiContext api, BackupHistory history) {
+/** Lists a VM's backups and snapshots: what the servers find, and what the cluster log expects. */
+public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
     static final int SINCE = 3;
+
+    /** The question has to fit into one message. */
+    private static final int MAX_VM_IDS = 1000;
+
+    /** Whether a backup or snapshot can be read. */
+    public enum State {
+        SAVED,
+        SAVING,
+        FAILED,
+        /** The server that stored it does not respond. */
+        UNAVAILABLE,
+        /** The server that stored it does not find it, or has left the cluster. */
+        MISSING
+    }
 
     /**
      * What the API shows of a backup or snapshot.
      *
      * @param name a snapshot's name, or a backup's directory name
      * @param servers those that can read it
+     * @param detaches the VM's disks that it does not contain
      */
     public record BackupView(
             String name,
@@ -37,36 +55,93 @@ public record BackupCatalog(ApiContext api, BackupHistory history) {
             List<ServerName> servers,
             long bytes,
             Optional<String> parent,
-            Optional<String> problem) {}
-
-    /** Lists them, newest first. Those on servers that do not answer are missing. */
-    CompletionStage<List<BackupView>> of(VmName vm) {
-        var targets = history.targets(vm);
-        var id = history.vmId(vm);
-        if (targets.isEmpty() || id.isEmpty()) {
-            return CompletableFuture.completedFuture(List.of());
+            Optional<String> problem,
+            State state,
+            String vmId,
+            List<String> detaches) {
+        boolean isCalled(String text) {
+            return name.equals(text) || (!folder.isEmpty() && text.replaceFirst("/$", "").equals(folder));
         }
-        return api.servers()
-                .<ServerDesk.BackupsListed>askAll(
-                        replyTo -> new ServerDesk.ListBackups(vm, id.get(), targets, replyTo))
-                .thenApply(answers -> {
-                    var servers = new HashMap<ListedBackup, List<ServerName>>();
-                    answers.forEach((server, answer) ->
-                            answer.backups()
-                                    .forEach(backup ->
-                                            servers.computeIfAbsent(backup, _ -> new ArrayList<>())
-                                                    .add(server)));
-                    return servers.entrySet().stream()
-                            .map(one -> view(one.getKey(), one.getValue()))
-                            .sorted(
-                                    Comparator.comparing(BackupView::created)
-                                            .reversed()
-                                            .thenComparing(backup -> backup.problem().isPresent()))
-                            .toList();
-                });
     }
 
-    private static BackupView view(ListedBackup backup, List<ServerName> servers) {
+    /** Lists them, newest first. */
+    CompletionStage<List<BackupView>> of(BackupOwner owner) {
+        return ask(owner).thenApply(answers -> merge(owner, answers));
+    }
+
+    CompletionStage<Map<ServerName, ServerDesk.BackupsListed>> ask(BackupOwner owner) {
+        // Servers up to 0.3.0 accept a single ID.
+        var ids =
+                owner.vmIds().reversed().stream()
+                        .limit(reader.version() < SnapshotRecord.SINCE ? 1 : MAX_VM_IDS)
+                        .collect(Collectors.joining(" "));
+        return owner.targets().isEmpty()
+                ? CompletableFuture.completedFuture(Map.of())
+                : servers.askAll(replyTo ->
+                        new ServerDesk.ListBackups(owner.vm(), ids, owner.targets(), replyTo));
+    }
+
+    List<BackupView> merge(BackupOwner owner, Map<ServerName, ServerDesk.BackupsListed> answers) {
+        var found = new HashMap<ListedBackup, List<ServerName>>();
+        answers.forEach((server, answer) -> {
+            for (var backup : answer.backups()) {
+                found.computeIfAbsent(backup, _ -> new ArrayList<>()).add(server);
+            }
+        });
+        var all = new ArrayList<BackupView>();
+        found.forEach((backup, readers) -> all.add(view(owner, backup, readers)));
+        for (var record : owner.snapshots()) {
+            if (found.keySet().stream().noneMatch(backup -> describes(record, backup))) {
+                all.add(view(owner, record, state(record, answers.keySet())));
+            }
+        }
+        all.sort(
+                Comparator.comparing(BackupView::created)
+                        .reversed()
+                        .thenComparing(backup -> backup.problem().isPresent()));
+        return all;
+    }
+
+    /** A snapshot may be complete although its node could not record that. */
+    private static boolean describes(SnapshotRecord record, ListedBackup backup) {
+        return backup.snapshot().equals(Optional.of(record.name()))
+                && (record.folder().isEmpty() || record.folder().endsWith("/" + backup.name()));
+    }
+
+    private State state(SnapshotRecord record, Set<ServerName> answered) {
+        if (record.folder().isEmpty()) {
+            return record.failed() ? State.FAILED : State.SAVING;
+        }
+        boolean isMember = reader.nodes().stream().anyMatch(node -> node.name().equals(record.node()));
+        return isMember && !answered.contains(record.node()) ? State.UNAVAILABLE : State.MISSING;
+    }
+
+    private static BackupView view(BackupOwner owner, SnapshotRecord record, State state) {
+        var problem =
+                switch (state) {
+                    case SAVING -> "It is still being saved";
+                    case UNAVAILABLE ->
+                            "It is on server %s, which is not responding".formatted(record.node());
+                    case MISSING ->
+                            "%s was not found on server %s".formatted(record.folder(), record.node());
+                    case FAILED, SAVED -> record.error();
+                };
+        return new BackupView(
+                record.name(),
+                true,
+                BackupOptions.SNAPSHOTS,
+                record.created().toString(),
+                record.folder(),
+                List.of(),
+                0,
+                Optional.empty(),
+                Optional.of(problem),
+                state,
+                owner.id(),
+                List.of());
+    }
+
+    private static BackupView view(BackupOwner owner, ListedBackup backup, List<ServerName> servers) {
         return new BackupView(
                 backup.snapshot().orElse(backup.name()),
                 backup.snapshot().isPresent(),
@@ -76,27 +151,36 @@ public record BackupCatalog(ApiContext api, BackupHistory history) {
                 servers.stream().sorted(Comparator.comparing(ServerName::value)).toList(),
                 backup.bytes(),
                 backup.parent(),
-                backup.problem());
+                backup.problem(),
+                State.SAVED,
+                owner.id(),
+                owner.disksNotIn(backup.name()));
     }
 
-    /** Finds one by its name or path, or fails with a problem. */
-    CompletionStage<BackupView> find(VmName vm, String name) {
-        return VmResource.finder(api)
-                .apply(vm)
-                .thenCompose(_ -> of(vm))
-                .thenApply(all ->
-                        all.stream()
-                                .filter(backup ->
-                                        backup.name().equals(name)
-                                                || backup.folder()
-                                                        .equals(name.replaceFirst("/$", "")))
-                                .findFirst()
-                                .orElseThrow(() ->
-                                        new ProblemException(
-                                                Problem.Code.CONFLICT,
-                                                "VM '%s' has no snapshot or backup '%s' on a server that is up. Nothing was changed."
-                                                        .formatted(vm, Query.shown(name)),
-                                                "List them: belay vm backups %s. A new snapshot appears when it has been saved: belay tasks"
-                                                        .formatted(vm))));
+    /** Finds one by its name or path. Fails with a problem unless exactly one matches. */
+    CompletionStage<BackupView> find(BackupOwner owner, String name) {
+        return of(owner).thenApply(all -> select(owner.vm(), all, name));
+    }
+
+    static BackupView select(VmName vm, List<BackupView> all, String name) {
+        var matches = all.stream().filter(backup -> backup.isCalled(name)).toList();
+        if (matches.isEmpty()) {
+            throw SnapshotResource.conflict(
+                    "VM '%s' has no snapshot or backup '%s' on a server that is up."
+                            .formatted(vm, Query.shown(name)),
+                    "List them: belay vm backups " + vm);
+        }
+        var choices =
+                matches.stream()
+                        .map(backup -> "%s (%s)".formatted(backup.folder(), backup.created()))
+                        .distinct()
+                        .toList();
+        if (choices.size() > 1) {
+            throw SnapshotResource.conflict(
+                    "VM '%s' has %d snapshots or backups named '%s'."
+                            .formatted(vm, choices.size(), Query.shown(name)),
+                    "Specify the directory instead: " + String.join(", ", choices));
+        }
+        return matches.getFirst();
     }
 }

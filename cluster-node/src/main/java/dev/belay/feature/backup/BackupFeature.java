@@ -4,6 +4,7 @@ import dev.belay.cluster.BackupHistory;
 import dev.belay.entity.Reply;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
+import dev.belay.feature.vm.BackupPins;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
 import dev.belay.http.Tasks;
@@ -34,9 +35,16 @@ public final class BackupFeature {
                         node.journal()::isLeader,
                         node.system(),
                         Clock.systemUTC());
+        var history = node.model().backupHistory();
+        var recorder =
+                new SnapshotRecorder(
+                        node.reader(), node.entities(), history.owners(), node.settings().self().name());
+        var guard = new ClusterRemovalGuard(node.reader(), node.entities());
+        node.hypervisor().ifPresent(server -> server.backups().guardWith(guard));
         return new Feature(
-                api -> resources(api, starter, node.model().backupHistory()),
-                new PeriodicTask("daily-backups", "run scheduled backups", daily::look));
+                api -> resources(api, starter, history, recorder),
+                new PeriodicTask("daily-backups", "run scheduled backups", daily::look),
+                new BackupReconciler(node, recorder).task());
     }
 
     private static Backups tracked(Backups backups, Tasks tasks) {
@@ -59,11 +67,15 @@ public final class BackupFeature {
                         });
     }
 
-    public static List<Resource> resources(ApiContext api, Backups backups, BackupHistory history) {
+    public static List<Resource> resources(ApiContext api, Backups backups, BackupHistory history, SnapshotRecorder recorder) {
         var starting = new BackupResource(api, backups);
+        var catalog = new BackupCatalog(api.reader(), api.servers());
+        var snapshots = new SnapshotResource(api, starting, catalog, history.owners(), recorder);
         return List.of(
                 starting,
-                new BackupPlanResource(api),
-                new SnapshotResource(api, starting, new BackupCatalog(api, history)));
+                new BackupPlanResource(api, history.owners()),
+                new BackupPinResource(new BackupPins(api)),
+                snapshots,
+                new RestoreResource(api, snapshots, history));
     }
 }

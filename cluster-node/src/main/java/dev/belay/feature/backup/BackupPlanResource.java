@@ -1,5 +1,6 @@
 package dev.belay.feature.backup;
 
+import dev.belay.cluster.BackupOwners;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.decision.backup.BackupPlan;
@@ -32,7 +33,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** {@code /backups} and {@code /vms/{name}/backup/plan}: the backups that Belay makes by itself. */
-public record BackupPlanResource(ApiContext api) implements Resource {
+public record BackupPlanResource(ApiContext api, BackupOwners owners) implements Resource {
     private static final int LONGEST_FOLDER = 200;
     private static final String USUAL_TIME = "03:00";
 
@@ -154,6 +155,10 @@ public record BackupPlanResource(ApiContext api) implements Resource {
         var now = Instant.now();
         return plans.all().stream()
                 .filter(plan -> caller.mayAskFor(plan.vm()))
+                .map(plan ->
+                        owners.hasInheritedSchedule(plan.vm())
+                                ? BackupPlan.of(plan.vm(), plan.daily(), plan.since())
+                                : plan)
                 .map(plan -> BackupPlanView.of(plan, now))
                 .toList();
     }

@@ -1,72 +1,115 @@
 package dev.belay.feature.backup;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.backup.BackupDirectory;
+import dev.belay.cluster.BackupOwner;
+import dev.belay.cluster.BackupOwners;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.feature.vm.VmResource;
-import dev.belay.feature.vm.VmRestorer;
 import dev.belay.http.Answers;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
-import dev.belay.http.Json;
+import dev.belay.http.Faults;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.http.Tasks;
-import dev.belay.input.Progress;
 import dev.belay.model.BackupOptions;
-import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.os.Waiting;
 import dev.belay.server.GuestStreams;
 import dev.belay.server.ServerDesk;
-import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Map;
+import java.util.Comparator;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Supplier;
+import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
-/** Takes snapshots, which are named backups, and lists, removes, reverts to and clones both. */
-record SnapshotResource(ApiContext api, BackupResource backups, BackupCatalog catalog)
+/** Takes snapshots, which are named backups, and lists and removes both. */
+record SnapshotResource(
+        ApiContext api,
+        BackupResource backups,
+        BackupCatalog catalog,
+        BackupOwners owners,
+        SnapshotRecorder recorder)
         implements Resource {
     private static final int MAX_SNAPSHOTS = 100;
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,59}");
     private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(15);
+
+    private static final Duration CATCH_UP = Duration.ofSeconds(3);
+
+    /** A deleted VM that has left backups or snapshots. */
+    record DeletedVm(VmName vm, String vmId, Instant deleted, List<String> directories) {}
 
     @Override
     public void register(RouteTable routes) {
         routes.onNamed("listBackups", this::list);
         routes.onNamed("removeBackup", this::remove);
         routes.onNamed("snapshotVm", this::snapshot);
-        routes.onNamed("revertVm", this::revert);
-        routes.onNamed("cloneVm", this::cloneVm);
+        routes.on("listDeletedVms", this::listDeleted);
+    }
+
+    /** Finds the VM with this name, or the possibly deleted one that {@code vmId} selects. */
+    CompletionStage<BackupOwner> owner(VmName vm, Query query) {
+        var id = query.text("vmId");
+        if (id.isEmpty()) {
+            return VmResource.finder(api).apply(vm).thenApplyAsync(_ -> existing(vm), Thread::startVirtualThread);
+        }
+        return CompletableFuture.completedFuture(
+                owners.withId(id.get())
+                        .filter(owner -> owner.vm().equals(vm))
+                        .orElseThrow(() ->
+                                new ProblemException(
+                                        Problem.Code.VM_NOT_FOUND,
+                                        "No VM named '%s' has had the ID '%s'.".formatted(vm, Query.shown(id.get())),
+                                        "List deleted VMs: GET /api/v1/backups/deleted")));
+    }
+
+    /** This node may not yet have read of a VM that was just created. */
+    private BackupOwner existing(VmName vm) {
+        if (!Waiting.until(CATCH_UP, () -> owners.of(vm).filter(owner -> owner.deleted().isEmpty()).isPresent())) {
+            throw new ProblemException(Faults.notAnswering(new TimeoutException()));
+        }
+        return owners.of(vm).orElseThrow();
     }
 
     private CompletionStage<HttpResponse> list(String name, HttpRequest request) {
-        Query.of(request);
-        var vm = VmResource.name(name);
-        return VmResource.finder(api)
-                .apply(vm)
-                .thenCompose(_ -> catalog.of(vm))
+        var query = Query.of(request, "vmId", "all");
+        // Scripts may wait for a snapshot to appear, so unusable ones are listed only on request.
+        boolean all = query.flag("all", false);
+        return owner(VmResource.name(name), query)
+                .thenCompose(catalog::of)
+                .thenApply(found -> found.stream().filter(backup -> all || backup.state() == BackupCatalog.State.SAVED).toList())
                 .thenCompose(api::show);
     }
 
+    private CompletionStage<HttpResponse> listDeleted(HttpRequest request) {
+        Query.of(request);
+        var caller = Caller.of(request);
+        return api.show(
+                owners.all().stream()
+                        .filter(owner -> owner.deleted().isPresent() && caller.mayAskFor(owner.vm()))
+                        .map(owner -> new DeletedVm(owner.vm(), owner.id(), owner.deleted().orElseThrow(), owner.targets()))
+                        .sorted(Comparator.comparing(DeletedVm::deleted).reversed())
+                        .toList());
+    }
+
     private CompletionStage<HttpResponse> snapshot(String name, HttpRequest request) {
-        var label = required(Query.of(request, "as"), "as");
+        var query = Query.of(request, "as");
+        var label = required(query, "as");
         var vm = VmResource.name(name);
-        return take(vm, label)
+        return owner(vm, query)
+                .thenCompose(owner -> take(owner, label))
                 .thenApply(lines ->
                         api.tasks()
                                 .answer(
@@ -76,7 +119,8 @@ record SnapshotResource(ApiContext api, BackupResource backups, BackupCatalog ca
                                         lines));
     }
 
-    private CompletionStage<Source<ByteString, ?>> take(VmName vm, String label) {
+    CompletionStage<Source<ByteString, ?>> take(BackupOwner owner, String label) {
+        var vm = owner.vm();
         if (!NAME.matcher(label).matches()) {
             throw new ProblemException(
                     Problem.Code.INVALID_PARAMETER,
@@ -94,8 +138,9 @@ record SnapshotResource(ApiContext api, BackupResource backups, BackupCatalog ca
                         .of(vm)
                         .map(plan -> plan.daily().folder())
                         .orElse(BackupOrder.LOCAL_SNAPSHOTS);
-        return catalog.of(vm)
-                .thenCompose(all -> {
+        return catalog.of(owner)
+                .thenCompose(listed -> {
+                    var all = listed.stream().filter(backup -> backup.state() != BackupCatalog.State.FAILED).toList();
                     var hint = "belay vm snapshots %s --remove <name>".formatted(vm);
                     if (all.stream().anyMatch(backup -> backup.name().equals(label))) {
                         throw conflict(
@@ -108,169 +153,65 @@ record SnapshotResource(ApiContext api, BackupResource backups, BackupCatalog ca
                                 "A VM can have at most %d snapshots.".formatted(MAX_SNAPSHOTS),
                                 "Remove one: " + hint);
                     }
-                    return backups.start(vm, to, 0, BackupOptions.ofSnapshot(label));
-                })
-                .thenApply(GuestStreams::listening);
+                    return recorder.take(
+                            owner,
+                            label,
+                            () -> backups.start(vm, to, 0, BackupOptions.ofSnapshot(label)).thenApply(GuestStreams::listening));
+                });
     }
 
     private CompletionStage<HttpResponse> remove(String name, HttpRequest request) {
-        Query.of(request);
-        return catalog.find(VmResource.name(name), RouteTable.lastSegment(request))
-                .thenCompose(backup -> {
-                    if (!backup.snapshot()) {
-                        BackupResource.mustBeForAllVms(Caller.of(request));
-                    }
-                    if (!api.reader().isCurrent()
-                            || BackupOrders.needed(api.reader()).contains(backup.folder())) {
-                        throw conflict(
-                                "A VM may still have to start from '%s'.".formatted(backup.name()),
-                                "Start the reverted or cloned VM once, and try again.");
-                    }
-                    return api.servers()
-                            .<ServerDesk.DiskRemoved>ask(
-                                    backup.servers().getFirst(),
-                                    replyTo ->
-                                            new ServerDesk.RemoveBackup(backup.folder(), replyTo),
-                                    REMOVE_TIMEOUT)
-                            .thenApply(answer -> {
-                                answer.refusal()
-                                        .ifPresent(why -> {
-                                            throw new ProblemException(
-                                                    Problem.Code.CONFLICT,
-                                                    "Cannot remove '%s': %s"
-                                                            .formatted(
-                                                                    backup.name(),
-                                                                    Carrier.sentence(why)),
-                                                    "Check that its storage is writable, and try again.");
-                                        });
-                                return Answers.json(200, backup);
-                            });
-                });
+        var query = Query.of(request, "vmId");
+        return owner(VmResource.name(name), query)
+                .thenCompose(owner ->
+                        catalog.find(owner, RouteTable.lastSegment(request))
+                                .thenCompose(backup -> remove(owner, backup, Caller.of(request))));
     }
 
-    private CompletionStage<HttpResponse> revert(String name, HttpRequest request) {
-        var to = required(Query.of(request, "to"), "to");
-        var vm = VmResource.name(name);
-        var restorer = new VmRestorer(api, Caller.of(request));
-        return verify(vm, to)
-                .thenApply(lines ->
-                        api.tasks()
-                                .answer(
-                                        request,
-                                        "Revert %s to %s".formatted(vm, Query.shown(to)),
-                                        Optional.of(vm),
-                                        Tasks.then(
-                                                lines,
-                                                verified ->
-                                                        revert(restorer, vm, fields(verified)))));
-    }
-
-    private CompletionStage<Source<ByteString, ?>> revert(
-            VmRestorer restorer, VmName vm, JsonNode verified) {
-        var spec = verified.withObjectProperty("specification");
-        long bytes = verified.path("restoredBytes").asLong();
-        return VmResource.finder(api)
-                .apply(vm)
-                .thenCompose(now -> restorer.revert(now, spec, bytes))
-                .thenApply(_ -> done(vm));
-    }
-
-    private CompletionStage<HttpResponse> cloneVm(String name, HttpRequest request) {
-        var query = Query.of(request, "as", "from");
-        var vm = VmResource.name(name);
-        var copy = VmResource.name(required(query, "as"));
-        BackupResource.mustBeForAllVms(Caller.of(request));
-        if (api.reader().vms().stream().anyMatch(other -> other.vm().spec().name().equals(copy))) {
-            throw new ProblemException(
-                    Problem.Code.NAME_TAKEN,
-                    "A VM named '%s' already exists. Nothing was changed.".formatted(copy),
-                    "Choose another name.");
+    private CompletionStage<HttpResponse> remove(BackupOwner owner, BackupCatalog.BackupView backup, Caller caller) {
+        if (!backup.snapshot()) {
+            BackupResource.mustBeForAllVms(caller);
         }
-        var restorer = new VmRestorer(api, Caller.of(request));
-        var source =
-                query.text("from")
-                        .map(from -> restorer.requireIdle(vm).thenCompose(_ -> verify(vm, from)))
-                        .orElseGet(() ->
-                                take(
-                                                vm,
-                                                "clone-%s-%d"
-                                                        .formatted(
-                                                                copy,
-                                                                Instant.now().getEpochSecond()))
-                                        .thenApply(lines ->
-                                                Tasks.then(
-                                                        lines,
-                                                        saved ->
-                                                                verify(
-                                                                        new ServerName(
-                                                                                saved.server()),
-                                                                        saved.folder()))));
-        // A backup that began during verification could prune the source, unless that is a new
-        // snapshot.
-        Supplier<CompletionStage<?>> stillIdle =
-                () ->
-                        query.text("from").isPresent()
-                                ? restorer.requireIdle(vm)
-                                : CompletableFuture.completedFuture(vm);
-        return source.thenApply(lines ->
-                api.tasks()
-                        .answer(
-                                request,
-                                "Clone %s as %s".formatted(vm, copy),
-                                Optional.of(vm),
-                                Tasks.then(
-                                        lines,
-                                        verified ->
-                                                stillIdle
-                                                        .get()
-                                                        .thenCompose(_ ->
-                                                                create(
-                                                                        restorer,
-                                                                        copy,
-                                                                        fields(verified))))));
-    }
-
-    private CompletionStage<Source<ByteString, ?>> create(
-            VmRestorer restorer, VmName copy, JsonNode verified) {
-        var spec = verified.withObjectProperty("specification");
-        BackupDirectory.rename(spec, copy.value(), false);
-        return restorer.create(spec).thenApply(_ -> done(copy));
-    }
-
-    private CompletionStage<Source<ByteString, ?>> verify(VmName vm, String name) {
-        return catalog.find(vm, name)
-                .thenCompose(backup -> {
-                    backup.problem()
-                            .ifPresent(why -> {
-                                throw conflict(
-                                        "'%s' is damaged: %s.".formatted(backup.name(), why),
-                                        "Choose another one: belay vm backups " + vm);
-                            });
-                    return verify(backup.servers().getFirst(), backup.folder());
+        if (!api.reader().isCurrent() || BackupOrders.needed(api.reader()).contains(backup.folder())) {
+            throw conflict(
+                    "A VM may still have to start from '%s'.".formatted(backup.name()),
+                    "Start the reverted or cloned VM once, and try again.");
+        }
+        CompletionStage<Void> deleted =
+                switch (backup.state()) {
+                    case SAVED -> deleteFiles(backup);
+                    case FAILED, MISSING -> CompletableFuture.allOf();
+                    case SAVING -> throw cannotRemove(backup, backup.problem().orElseThrow(), "Wait for its task, or cancel it: belay tasks");
+                    case UNAVAILABLE -> throw cannotRemove(backup, backup.problem().orElseThrow(), "Bring that server back, or remove it from the cluster.");
+                };
+        return deleted.thenCompose(_ -> recorder.remove(owner, backup.name(), backup.folder(), caller))
+                .thenApply(isRecorded -> {
+                    if (!isRecorded) {
+                        throw cannotRemove(backup, "Its files are gone, but the cluster did not confirm the removal", "Try again.");
+                    }
+                    return Answers.json(200, backup);
                 });
     }
 
-    private CompletionStage<Source<ByteString, ?>> verify(ServerName server, String folder) {
+    private CompletionStage<Void> deleteFiles(BackupCatalog.BackupView backup) {
         return api.servers()
-                .open(server, replyTo -> new ServerDesk.VerifyBackup(folder, replyTo))
-                .thenApply(opened ->
-                        Carrier.done(opened, Carrier.conflict(VmResource.UNCHANGED, "Try again."))
-                                .listening());
+                .<ServerDesk.DiskRemoved>ask(
+                        backup.servers().getFirst(),
+                        replyTo -> new ServerDesk.RemoveBackup(backup.folder(), replyTo),
+                        REMOVE_TIMEOUT)
+                .thenAccept(answer -> {
+                    if (answer.refusal().isPresent()) {
+                        throw cannotRemove(backup, answer.refusal().get(), "Try again when no restore is using it and its storage is writable.");
+                    }
+                });
     }
 
-    private static JsonNode fields(Progress verified) {
-        try {
-            return Json.MAPPER.readTree(verified.text());
-        } catch (JsonProcessingException e) {
-            throw new UncheckedIOException(e);
-        }
+    private static ProblemException cannotRemove(BackupCatalog.BackupView backup, String cause, String remedy) {
+        return new ProblemException(
+                Problem.Code.CONFLICT, "Cannot remove '%s': %s".formatted(backup.name(), Carrier.sentence(cause)), remedy);
     }
 
-    private static Source<ByteString, ?> done(VmName vm) {
-        return Source.single(Tasks.line(Map.of("done", true, "name", vm.value())));
-    }
-
-    private static String required(Query query, String name) {
+    static String required(Query query, String name) {
         return query.text(name)
                 .orElseThrow(() ->
                         new ProblemException(
@@ -280,7 +221,7 @@ record SnapshotResource(ApiContext api, BackupResource backups, BackupCatalog ca
                                 "For example: ?%s=before-update".formatted(name)));
     }
 
-    private static ProblemException conflict(String cause, String remedy) {
+    static ProblemException conflict(String cause, String remedy) {
         return new ProblemException(Problem.Code.CONFLICT, cause + VmResource.UNCHANGED, remedy);
     }
 }

@@ -6,6 +6,7 @@ import dev.belay.cluster.JournalFeed.Entry;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Asked;
 import dev.belay.decision.access.RevokedSessions.SessionRevoked;
+import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.drill.plan.DrillPlanEvent;
@@ -69,6 +70,7 @@ public record EventView(
             case EncryptionEvent e -> Optional.of(e.at());
             case ImageEvent e -> Optional.of(e.at());
             case DrillPlanEvent e -> Optional.of(e.at());
+            case BackupLocks.Event e -> Optional.of(e.at());
             case BackupPlanEvent e -> Optional.of(e.at());
             case Object _ -> Optional.empty();
         };

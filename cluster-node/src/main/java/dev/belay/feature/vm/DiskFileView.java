@@ -1,6 +1,8 @@
 package dev.belay.feature.vm;
 
 import dev.belay.decision.Remains;
+import dev.belay.decision.backup.BackupSources;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.DiskKind;
@@ -72,6 +74,14 @@ public record DiskFileView(
                             "In use by VM '%s'".formatted(file.vm()))
                     : left(server, file, vm.past().kept(), "Detached from VM '%s'");
         }
+        if (state instanceof Present present && isFallback(present.vm(), file)) {
+            return view(
+                    server,
+                    file,
+                    Optional.empty(),
+                    false,
+                    "Kept until VM '%s' has run from its reverted or restored disks".formatted(file.vm()));
+        }
         return left(
                 server,
                 file,
@@ -91,6 +101,13 @@ public record DiskFileView(
     private static boolean isOwn(Present present, DiskFile file) {
         var past = present.vm().past();
         return file.began().map(past::owns).orElse(!file.aside() && past.ran());
+    }
+
+    /** Until the VM has run, its backup may still turn out to be lost (safety.md 29). */
+    private static boolean isFallback(Vm vm, DiskFile file) {
+        return !vm.past().ran()
+                && !BackupSources.of(vm.spec()).isEmpty()
+                && vm.past().kept().stream().anyMatch(old -> !old.taken() && isOf(old, file));
     }
 
     private static DiskFileView left(

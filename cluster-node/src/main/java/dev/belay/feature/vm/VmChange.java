@@ -90,6 +90,11 @@ record VmChange(VmCreation creation) {
     }
 
     CompletionStage<HttpResponse> of(Present vm, VmSpec requested) {
+        return creation.pins()
+                .around(List.of(withoutSpentImages(vm.vm(), requested)), () -> change(vm, requested));
+    }
+
+    private CompletionStage<HttpResponse> change(Present vm, VmSpec requested) {
         var now = vm.vm().spec();
         var wish = new NewHardware(creation.reader()).forChange(requested, now);
         if (!wish.after().equals(now.after())) {
@@ -100,6 +105,7 @@ record VmChange(VmCreation creation) {
                 .thenApply(make -> new VmCreation.Make(make.spec(), Stream.concat(warnings.stream(), make.warnings().stream()).toList()))
                 .thenCompose(make -> withMedia(vm, make))
                 .thenCompose(make -> withGrowth(vm, make))
+                .thenApply(make -> ReplacedDisks.withReattachWarnings(vm.vm(), make))
                 .thenCompose(make ->
                         creation.requests()
                                 .carry(

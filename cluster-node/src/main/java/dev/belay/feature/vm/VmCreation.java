@@ -102,6 +102,15 @@ record VmCreation(
                                             () -> examine(withUsualHardware(spec), specs.all())))
                     .thenApply(_ -> HttpResponse.create().withStatus(204));
         }
+        return pins().around(specs.all(), () -> create(specs, disks, start, ifMissing));
+    }
+
+    BackupPins pins() {
+        return new BackupPins(reader, entities, carrier);
+    }
+
+    private CompletionStage<HttpResponse> create(
+            SpecBody.Specs specs, OldDisks disks, boolean start, boolean ifMissing) {
         var plans =
                 all(
                         specs.all(),
@@ -538,7 +547,7 @@ record VmCreation(
     }
 
     /** Whether a VM may have been made although its creation failed. */
-    private static boolean isUnknown(Throwable failure) {
+    static boolean isUnknown(Throwable failure) {
         return !(Failures.unwrap(failure) instanceof ProblemException e)
                 || e.problem().code() == Code.OUTCOME_UNKNOWN;
     }

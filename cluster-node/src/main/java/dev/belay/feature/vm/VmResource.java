@@ -341,6 +341,7 @@ public final class VmResource {
                         repeat(request),
                         !(request instanceof VmInput.Delete
                                 || request instanceof VmInput.Revert
+                                || request instanceof VmInput.UndoRevert
                                 || request instanceof VmInput.Switchover));
         return carrier.carry(
                 wish,
@@ -369,6 +370,7 @@ public final class VmResource {
                             case VmInput.Create _,
                                     VmInput.CreateWithDisks _,
                                     VmInput.Revert _,
+                                    VmInput.UndoRevert _,
                                     VmInput.StartFromCd _,
                                     VmInput.Delete _,
                                     VmInput.Switchover _ ->
@@ -419,6 +421,8 @@ public final class VmResource {
                     "Retrying is safe: setting the same protection level again has no effect";
             case VmInput.Move _ ->
                     "Retrying is safe: a VM that is already on the target server stays there";
+            case VmInput.UndoRevert _ ->
+                    "Do not retry without checking: a second undo returns to the reverted disks";
             case VmInput.Revert _ ->
                     "Do not retry without checking: a second revert discards what the VM wrote since the first";
             case VmInput.Switchover _ ->

@@ -1,7 +1,10 @@
 package dev.belay.feature.vm;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.backup.BackupDirectory;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.fit.DeviceIdentity;
+import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
@@ -11,14 +14,19 @@ import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.os.Failures;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.ContentTypes;
 import org.apache.pekko.http.javadsl.model.HttpEntities;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** Reverts a VM to a backup, or creates another VM from one. */
 public final class VmRestorer {
@@ -29,13 +37,20 @@ public final class VmRestorer {
     }
 
     /**
-     * Completes when the cluster has stored the revert.
+     * Completes when the cluster has stored the revert, with a warning if it detaches disks.
      *
      * @param saved the backup's specification, with the paths of its images
      */
-    public CompletionStage<?> revert(VmState.Present vm, ObjectNode saved, long restoredBytes) {
+    public CompletionStage<Optional<String>> revert(VmState.Present vm, ObjectNode saved, long restoredBytes) {
         var now = vm.vm().spec();
         var spec = reverted(now, SpecBody.specs(entity(saved)).all().getFirst());
+        requireSameDisksIfAdopted(now, spec);
+        return creation.pins()
+                .around(List.of(spec), () -> commit(vm, spec, restoredBytes))
+                .thenApply(_ -> ReplacedDisks.detachWarning(now, spec));
+    }
+
+    private static void requireSameDisksIfAdopted(VmSpec now, VmSpec spec) {
         if (now.adopted().isPresent() && !names(spec).equals(names(now))) {
             throw new ProblemException(
                     Problem.Code.CONFLICT,
@@ -43,6 +58,10 @@ public final class VmRestorer {
                             + VmResource.UNCHANGED,
                     "Restore the backup as a new VM: belay vm restore");
         }
+    }
+
+    private CompletionStage<VmState> commit(VmState.Present vm, VmSpec spec, long restoredBytes) {
+        var now = vm.vm().spec();
         return creation.examine(spec, List.of())
                 .thenCombine(
                         new DiskPreflight(creation).revert(vm, spec, restoredBytes),
@@ -52,14 +71,42 @@ public final class VmRestorer {
                                 .carry(now.name(), new VmInput.Revert(make.spec(), now)));
     }
 
+    /** Gives a stopped VM back the disks that it had {@code before} its last revert. */
+    public CompletionStage<VmView> undo(Vm vm, Optional<Vm> before) {
+        var now = vm.spec();
+        var disks = ReplacedDisks.of(vm, before);
+        var spec = reverted(now, before.orElseThrow().spec());
+        requireSameDisksIfAdopted(now, spec);
+        return new DiskPreflight(creation)
+                .idle(now.name())
+                .thenCompose(_ -> creation.answered(creation.queries().diskFiles()))
+                .thenAccept(files -> ReplacedDisks.requireFiles(now.name(), disks, files))
+                .thenCompose(_ -> creation.requests().carry(now.name(), new VmInput.UndoRevert(spec, now, disks)))
+                .thenApply(state ->
+                        VmView.of(now.name(), state, creation.reader().view())
+                                .withWarnings(ReplacedDisks.detachWarning(now, spec).stream().toList()));
+    }
+
     /** Fails while a backup of the VM is in progress. */
     public CompletionStage<?> requireIdle(VmName vm) {
         return new DiskPreflight(creation).idle(vm);
     }
 
-    /** Creates a stopped VM. */
-    public CompletionStage<?> create(ObjectNode saved) {
-        return creation.create(HttpRequest.POST("/?start=false").withEntity(entity(saved)));
+    /** Creates a stopped VM, with a warning if that was possible only without its ISOs. */
+    public CompletionStage<Optional<String>> create(ObjectNode saved) {
+        return CompletableFuture.completedFuture(saved)
+                .thenCompose(this::post)
+                .thenApply(_ -> Optional.<String>empty())
+                .exceptionallyCompose(failure ->
+                        Failures.unwrap(failure) instanceof ProblemException e
+                                        && Set.of(Problem.Code.INVALID_SPEC, Problem.Code.NO_SERVER_FITS).contains(e.problem().code())
+                                        && BackupDirectory.eject(saved)
+                                ? post(saved).thenApply(_ -> Optional.of("The VM's CD drives are empty, because an ISO is missing."))
+                                : CompletableFuture.failedFuture(failure));
+    }
+
+    private CompletionStage<HttpResponse> post(ObjectNode spec) {
+        return creation.create(HttpRequest.POST("/?start=false").withEntity(entity(spec)));
     }
 
     private static HttpEntity.Strict entity(ObjectNode json) {
@@ -76,9 +123,9 @@ public final class VmRestorer {
                                     disk.name().equals(old.name()) && disk.kind() == old.kind())
                             .findFirst();
             if (old.kind() == DiskKind.MIRRORED) {
+                var base = current.orElse(old);
                 disks.add(
-                        current.orElse(old)
-                                .withPath(old.path().orElseThrow())
+                        old.path().map(base::withPath).orElseGet(base::withoutPath)
                                 .withFormat(old.format())
                                 .withSizeMiB(old.sizeMiB()));
             } else {
@@ -91,7 +138,7 @@ public final class VmRestorer {
                 .toList()
                 .forEach(disks::add);
         var hardware = now.hardware();
-        return now.withDisks(disks)
+        var wish = now.withDisks(disks)
                 .withFirmware(saved.firmware())
                 .withSecureBoot2023(saved.secureBoot2023())
                 .withHardware(
@@ -99,6 +146,8 @@ public final class VmRestorer {
                                 .withGenerationId(
                                         hardware.generationId()
                                                 .map(_ -> UUID.randomUUID().toString())));
+        var settled = DeviceIdentity.reverted(wish, now, saved);
+        return NewHardware.requireValidDevices(settled, settled);
     }
 
     private static List<String> names(VmSpec spec) {

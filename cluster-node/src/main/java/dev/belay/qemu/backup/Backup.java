@@ -11,6 +11,7 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
+import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -83,7 +84,7 @@ public final class Backup implements GuestLine {
      * @param withoutSource runs if this fails before there is a source to release
      */
     public static Backup begin(
-            QemuSettings settings, BackupJob job, Opener opener, BulkQueue queue, Runnable withoutSource) {
+            QemuSettings settings, BackupJob job, Opener opener, BulkQueue queue, RemovalGuard guard, Runnable withoutSource) {
         Backup backup;
         try {
             backup = new Backup(settings, job, opener);
@@ -96,7 +97,7 @@ public final class Backup implements GuestLine {
             Thread.ofPlatform()
                     .daemon()
                     .name("backup-" + job.disks().vm())
-                    .start(() -> backup.run(disks, queue));
+                    .start(() -> backup.run(disks, guard, queue));
             return backup;
         } catch (IOException | RuntimeException e) {
             backup.source.release();
@@ -128,7 +129,7 @@ public final class Backup implements GuestLine {
         return Path.of(job.order().folder()).startsWith(settings.disksDir().toAbsolutePath());
     }
 
-    private void run(Map<String, RawDisk> disks, BulkQueue queue) {
+    private void run(Map<String, RawDisk> disks, RemovalGuard guard, BulkQueue queue) {
         Thread.ofVirtual().name("backup-stall").start(this::watchForStall);
         if (isNextToDisks()) {
             Thread.ofPlatform()
@@ -158,7 +159,7 @@ public final class Backup implements GuestLine {
             isPruning = true;
             var pruned =
                     fault.isEmpty()
-                            ? writer.prune()
+                            ? writer.prune(guard)
                             : new BackupSeries.Pruned(List.of(), List.of());
             // Set before the last line, because the client's next request may follow at once.
             isFinished = true;

@@ -69,6 +69,7 @@ public final class DecisionTypes implements KryoTypes {
         pairEvents(registry);
         states(registry);
         inputs(registry);
+        BackupTypes.register(registry);
     }
 
     private static void parts(Registry registry) {

@@ -19,9 +19,11 @@ import dev.belay.decision.access.RevokedSessions.SessionRevoked;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.Secret;
 import dev.belay.decision.access.TokenSession;
+import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupPlans;
+import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.Disarming;
@@ -457,7 +459,17 @@ class StoredTypesTest {
                 new BackupPlan.BackupTry(
                         AT, AT.plusSeconds(60), Optional.of("/backup/web-20261101-120000"), "");
         var failed = new BackupPlan.BackupTry(AT, AT.plusSeconds(1), Optional.empty(), "No room");
-        return Map.of(
+        var snapshot = new SnapshotRecord("1", "id", "pre", AT, ALPHA, "", "");
+        var lock = new BackupLocks.BackupLocked(AT, "1", "/backup/web-1", true);
+        var samples = new HashMap<String, Object>();
+        samples.put("cluster.SnapshotStarted/1", new BackupPlanEvent.SnapshotStarted(AT, vm, snapshot));
+        samples.put("cluster.SnapshotSaved/1", new BackupPlanEvent.SnapshotSaved(AT, vm, snapshot.savedIn(ALPHA, "/backup/web-1")));
+        samples.put("cluster.SnapshotFailed/1", new BackupPlanEvent.SnapshotFailed(AT, vm, snapshot.failedWith("full")));
+        samples.put("cluster.BackupRemoved/1", new BackupPlanEvent.BackupRemoved(AT, vm, "id", "pre", "/backup/web-1"));
+        samples.put("cluster.BackupLocked/1", lock);
+        samples.put("cluster.BackupUnlocked/1", new BackupLocks.BackupUnlocked(AT, "1"));
+        samples.put("cluster.state.BackupLocks/1", new BackupLocks(List.of(lock)));
+        samples.putAll(Map.of(
                 "cluster.BackupsPlanned/1",
                 new BackupPlanEvent.BackupsPlanned(AT, vm, Optional.of(daily)),
                 "cluster.BackupStored/1",
@@ -481,7 +493,8 @@ class StoredTypesTest {
                                         AT,
                                         Optional.of(saved),
                                         Optional.of(failed),
-                                        2))));
+                                        2)))));
+        return samples;
     }
 
     private static Map<String, Object> drillSamples() {

@@ -52,6 +52,7 @@ final class VmRequests {
                             Reason.CONFLICT,
                             "VM '%s' is being reverted. Wait until it has stopped".formatted(name));
             case VmInput.Revert revert -> revert(state, new VmSteps(now, state), revert);
+            case VmInput.UndoRevert undo -> RevertUndo.decide(state, new VmSteps(now, state), undo);
             case VmInput.Change change -> VmChanges.change(state, new VmSteps(now, state), change);
             case VmInput.Start _ when state.vm().deleting() ->
                     new Rejected<>(Reason.CONFLICT, "VM '%s' is being deleted".formatted(name));

@@ -1,0 +1,44 @@
+package dev.belay.decision.vm.life;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.DiskChange;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
+import java.util.Optional;
+
+/** Swaps a stopped VM's disks for those that a revert replaced (safety.md 29). */
+final class RevertUndo {
+    private RevertUndo() {}
+
+    static Decision<VmEvent, VmAction> decide(VmState.Present state, VmSteps steps, VmInput.UndoRevert undo) {
+        var vm = state.vm();
+        var name = vm.spec().name();
+        if (!(state instanceof VmState.Stopped)) {
+            return conflict("VM '%1$s' must be stopped first: belay vm stop %1$s --wait".formatted(name));
+        }
+        if (vm.deleting() || !vm.spec().equals(undo.from()) || !vm.past().kept().contains(undo.disks())) {
+            return conflict(
+                    "VM '%s' was just changed or deleted by someone else. Review it and try again".formatted(name));
+        }
+        if (vm.spec().isPinned()) {
+            return conflict("VM '%s' has a local disk. Detach it first".formatted(name));
+        }
+        var level = VmLevels.refusal(undo.spec(), undo.spec().level());
+        if (level.isPresent()) {
+            return level.get();
+        }
+        var at = steps.now().at();
+        steps.add(new VmEvent.RevertRequested(at, undo.spec(), false)).add(new VmEvent.VmReverted(at));
+        return DiskChange.refusal(DiskChange.withDisksOf(steps.vm(), undo.disks(), Optional.empty()), undo.spec())
+                .map(RevertUndo::conflict)
+                .orElseGet(() -> steps.add(new VmEvent.DisksInherited(at, undo.disks(), Optional.empty())).accepted());
+    }
+
+    private static Decision<VmEvent, VmAction> conflict(String message) {
+        return new Rejected<>(Reason.CONFLICT, message);
+    }
+}

@@ -1,0 +1,51 @@
+package dev.belay.feature.backup;
+
+import dev.belay.feature.vm.BackupPins;
+import dev.belay.http.Caller;
+import dev.belay.http.Problem;
+import dev.belay.http.ProblemException;
+import dev.belay.http.Query;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
+import java.util.concurrent.CompletionStage;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+
+/** {@code /backup-pins}: lets a client protect a backup while it verifies and restores it. */
+record BackupPinResource(BackupPins pins) implements Resource {
+    @Override
+    public void register(RouteTable routes) {
+        routes.onNamed("pinBackup", this::pin);
+        routes.onNamed("unpinBackup", this::unpin);
+    }
+
+    private CompletionStage<HttpResponse> pin(String name, HttpRequest request) {
+        var query = Query.of(request, "folder");
+        var id = id(name, request);
+        var folder = query.text("folder").orElse("").replaceFirst("/$", "");
+        if (!folder.matches("/\\P{Cntrl}{1,1100}")) {
+            throw new ProblemException(
+                    Problem.Code.INVALID_PARAMETER,
+                    "Parameter 'folder' must be the absolute path of a backup.",
+                    "For example: ?folder=/backup/web-20261223-031500");
+        }
+        return pins.pin(id, folder).thenApply(_ -> HttpResponse.create().withStatus(204));
+    }
+
+    private CompletionStage<HttpResponse> unpin(String name, HttpRequest request) {
+        Query.of(request);
+        return pins.unpin(id(name, request)).thenApply(_ -> HttpResponse.create().withStatus(204));
+    }
+
+    /** The prefix keeps clients from releasing the locks of nodes. */
+    private static String id(String name, HttpRequest request) {
+        BackupResource.mustBeForAllVms(Caller.of(request));
+        if (!name.matches("[A-Za-z0-9-]{1,60}")) {
+            throw new ProblemException(
+                    Problem.Code.INVALID_PARAMETER,
+                    "Invalid pin name '%s'.".formatted(Query.shown(name)),
+                    "Use 1 to 60 letters, digits or '-', such as a UUID.");
+        }
+        return "client-" + name;
+    }
+}

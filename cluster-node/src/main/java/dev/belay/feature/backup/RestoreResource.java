@@ -1,0 +1,206 @@
+package dev.belay.feature.backup;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.backup.BackupDirectory;
+import dev.belay.cluster.BackupHistory;
+import dev.belay.cluster.BackupOwner;
+import dev.belay.decision.backup.BackupLocks;
+import dev.belay.feature.vm.BackupPins;
+import dev.belay.feature.vm.VmResource;
+import dev.belay.feature.vm.VmRestorer;
+import dev.belay.http.Answers;
+import dev.belay.http.ApiContext;
+import dev.belay.http.Caller;
+import dev.belay.http.Carrier;
+import dev.belay.http.Json;
+import dev.belay.http.Problem;
+import dev.belay.http.ProblemException;
+import dev.belay.http.Query;
+import dev.belay.http.Resource;
+import dev.belay.http.RouteTable;
+import dev.belay.http.Tasks;
+import dev.belay.input.Progress;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.server.ServerDesk;
+import java.io.UncheckedIOException;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+import org.apache.pekko.stream.javadsl.Source;
+import org.apache.pekko.util.ByteString;
+
+/** Reverts, clones and restores VMs from their snapshots and backups. */
+record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory history)
+        implements Resource {
+    /** What is done with a backup once a server has verified it. */
+    private interface Commit {
+        CompletionStage<Source<ByteString, ?>> run(ObjectNode specification, long restoredBytes);
+    }
+
+    @Override
+    public void register(RouteTable routes) {
+        routes.onNamed("revertVm", this::revert);
+        routes.onNamed("undoRevert", this::undo);
+        routes.onNamed("cloneVm", this::cloneVm);
+        routes.onNamed("restoreVm", this::restore);
+    }
+
+    private CompletionStage<HttpResponse> revert(String name, HttpRequest request) {
+        var query = Query.of(request, "to");
+        var to = SnapshotResource.required(query, "to");
+        var vm = VmResource.name(name);
+        return task(
+                request,
+                "Revert %s to %s".formatted(vm, Query.shown(to)),
+                vm,
+                snapshots.owner(vm, query).thenCompose(owner -> use(owner, to, reverting(owner, request))));
+    }
+
+    private Commit reverting(BackupOwner owner, HttpRequest request) {
+        var vm = owner.vm();
+        return (spec, bytes) ->
+                VmResource.finder(api)
+                        .apply(vm)
+                        .thenCompose(now -> {
+                            if (!history.owners().of(vm).orElseThrow().vmIds().equals(owner.vmIds())) {
+                                throw SnapshotResource.conflict(
+                                        "VM '%s' was replaced during the verification.".formatted(vm),
+                                        "List its snapshots: belay vm snapshots " + vm);
+                            }
+                            return restorer(request).revert(now, spec, bytes);
+                        })
+                        .thenApply(warning -> done(vm, warning));
+    }
+
+    private CompletionStage<HttpResponse> undo(String name, HttpRequest request) {
+        Query.of(request);
+        var vm = VmResource.name(name);
+        return VmResource.finder(api)
+                .apply(vm)
+                .thenCompose(now -> restorer(request).undo(now.vm(), history.beforeRevert(vm)))
+                .thenApply(view -> Answers.json(202, view));
+    }
+
+    private CompletionStage<HttpResponse> cloneVm(String name, HttpRequest request) {
+        var query = Query.of(request, "as", "from");
+        var vm = VmResource.name(name);
+        var copy = unusedName(SnapshotResource.required(query, "as"), request);
+        var create = creating(vm, copy, request);
+        var from = query.text("from");
+        return task(
+                request,
+                "Clone %s as %s".formatted(vm, copy),
+                vm,
+                snapshots.owner(vm, query)
+                        .thenCompose(owner ->
+                                from.isPresent()
+                                        ? use(owner, from.get(), unlessPruning(vm, request, create))
+                                        : useNewSnapshot(owner, copy, create)));
+    }
+
+    /** Until the cluster version has pins, a running backup could prune the source. */
+    private Commit unlessPruning(VmName vm, HttpRequest request, Commit commit) {
+        return api.reader().version() >= BackupLocks.SINCE
+                ? commit
+                : (spec, bytes) -> restorer(request).requireIdle(vm).thenCompose(_ -> commit.run(spec, bytes));
+    }
+
+    private CompletionStage<Source<ByteString, ?>> useNewSnapshot(BackupOwner owner, VmName copy, Commit commit) {
+        return snapshots.take(owner, "clone-%s-%d".formatted(copy, Instant.now().getEpochSecond()))
+                .thenApply(lines -> Tasks.then(lines, saved -> use(new ServerName(saved.server()), saved.folder(), commit)));
+    }
+
+    private CompletionStage<HttpResponse> restore(String name, HttpRequest request) {
+        var query = Query.of(request, "vmId", "from", "as");
+        var vm = VmResource.name(name);
+        var from = SnapshotResource.required(query, "from");
+        var restored = unusedName(query.text("as").orElse(name), request);
+        var create = unlessPruning(vm, request, creating(vm, restored, request));
+        return task(
+                request,
+                "Restore " + restored,
+                restored,
+                snapshots.owner(vm, query).thenCompose(owner -> use(owner, from, create)));
+    }
+
+    private VmName unusedName(String text, HttpRequest request) {
+        var name = VmResource.name(text);
+        BackupResource.mustBeForAllVms(Caller.of(request));
+        if (api.reader().vms().stream().anyMatch(other -> other.vm().spec().name().equals(name))) {
+            throw new ProblemException(
+                    Problem.Code.NAME_TAKEN,
+                    "A VM named '%s' already exists. Nothing was changed.".formatted(name),
+                    "Choose another name.");
+        }
+        return name;
+    }
+
+    private Commit creating(VmName original, VmName name, HttpRequest request) {
+        return (spec, _) -> {
+            if (!name.equals(original)) {
+                BackupDirectory.rename(spec, name.value(), false);
+            }
+            return restorer(request).create(spec).thenApply(warning -> done(name, warning));
+        };
+    }
+
+    private CompletionStage<Source<ByteString, ?>> use(BackupOwner owner, String name, Commit commit) {
+        return snapshots.catalog()
+                .find(owner, name)
+                .thenCompose(backup -> {
+                    if (backup.problem().isPresent()) {
+                        throw SnapshotResource.conflict(
+                                "'%s' %s: %s"
+                                        .formatted(
+                                                backup.name(),
+                                                backup.servers().isEmpty() ? "cannot be used" : "is damaged",
+                                                Carrier.sentence(backup.problem().get())),
+                                "Choose another one: belay vm backups " + owner.vm());
+                    }
+                    return use(backup.servers().getFirst(), backup.folder(), commit);
+                });
+    }
+
+    private CompletionStage<Source<ByteString, ?>> use(ServerName server, String folder, Commit commit) {
+        return new BackupPins(api)
+                .during(folder, () -> verify(server, folder).thenApply(lines -> Tasks.then(lines, last -> run(commit, last))));
+    }
+
+    private CompletionStage<Source<ByteString, ?>> verify(ServerName server, String folder) {
+        return api.servers()
+                .open(server, replyTo -> new ServerDesk.VerifyBackup(folder, replyTo))
+                .thenApply(opened ->
+                        Carrier.done(opened, Carrier.conflict(VmResource.UNCHANGED, "Try again."))
+                                .listening());
+    }
+
+    private static CompletionStage<Source<ByteString, ?>> run(Commit commit, Progress verified) {
+        try {
+            var fields = Json.MAPPER.readTree(verified.text());
+            return commit.run(fields.withObjectProperty("specification"), fields.path("restoredBytes").asLong());
+        } catch (JsonProcessingException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private VmRestorer restorer(HttpRequest request) {
+        return new VmRestorer(api, Caller.of(request));
+    }
+
+    private CompletionStage<HttpResponse> task(
+            HttpRequest request, String title, VmName vm, CompletionStage<Source<ByteString, ?>> started) {
+        return started.thenApply(lines -> api.tasks().answer(request, title, Optional.of(vm), lines));
+    }
+
+    private static Source<ByteString, ?> done(VmName vm, Optional<String> warning) {
+        var line = new HashMap<String, Object>(Map.of("done", true, "name", vm.value()));
+        warning.ifPresent(text -> line.put("warning", text));
+        return Source.single(Tasks.line(line));
+    }
+}

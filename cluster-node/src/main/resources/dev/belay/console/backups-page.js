@@ -1,0 +1,48 @@
+// The page with all backup schedules, and with the backups of deleted VMs.
+import { loaded } from './background.js';
+import { backupItem, reference, removeSchedule, schedule } from './backups.js';
+import { html, nothing } from './lit-html.js';
+import { button } from './orders.js';
+import { headline } from './overview.js';
+import { currentTasks } from './tasks.js';
+import { item, items, operatesAllVms } from './ui.js';
+import { time } from './words.js';
+/** @import { Backup, Plan } from './backups.js' */
+/** @import { Page, Session, Task } from './types.js' */
+
+/** @typedef {{vm: string, vmId: string, deleted: string, directories: string[]}} DeletedVm */
+
+export const needs = () => ({ tasks: 'tasks', plans: 'backups', deleted: 'backups/deleted' });
+
+export function view(/** @type {Page & {tasks: Task[], plans: Plan[], deleted: DeletedVm[]}} */ { overview, me, name, tasks, plans, deleted }) {
+  const selected = deleted.find((vm) => vm.vmId === name);
+  const exists = (/** @type {string} */ vm) => overview.vms.some((other) => other.name === vm);
+  return html`${headline('quiet', '≡', 'Backups', "An existing VM's backups and snapshots are on its own page.")}
+    ${currentTasks(tasks.filter((task) => task.operation === 'restoreVm'), me)}
+    ${selected ? backupsOf(selected, me, exists(selected.vm)) : nothing}
+    <section id="deleted"><h2>Deleted VMs</h2>${items(deleted.map(deletedItem), 'No deleted VM has left backups or snapshots.')}</section>
+    <section id="schedules"><h2>Schedules</h2>${items(plans.map((plan) => planItem(plan, me, exists(plan.vm))), 'No backups are scheduled.')}</section>`;
+}
+
+const deletedItem = (/** @type {DeletedVm} */ { vm, vmId, deleted, directories }) =>
+  item(vm, `Deleted ${time(deleted)}. ${directories.join(', ')}`, html`<a class="button" href="#/backups/${vmId}">Show backups</a>`);
+
+/** @type {(plan: Plan, me: Session, exists: boolean) => unknown} */
+const planItem = (plan, me, exists) => item(
+  plan.vm,
+  exists ? html`${schedule(plan)} ${plan.failed ? html`<span class="refusal">✕ Failed: ${plan.failed.remark}</span>` : nothing}`
+    : 'The VM was deleted. The schedule applies to the next VM with this name.',
+  html`${exists ? html`<a class="button" href="#/vm/${plan.vm}">Open VM</a>` : nothing} ${operatesAllVms(me) ? removeSchedule(plan.vm) : nothing}`,
+);
+
+/** @type {(owner: DeletedVm, me: Session, isNameTaken: boolean) => unknown} */
+const backupsOf = ({ vm, vmId, deleted }, me, isNameTaken) => {
+  const restore = (/** @type {Backup} */ backup) => button('Restore', {
+    title: `Restore ${vm} from ${backup.name}`, path: `vms/${vm}/restore?vmId=${vmId}&from=${reference(backup)}`,
+    text: 'Belay verifies the backup and creates a stopped VM with the saved settings. Under another name, it gets new MAC addresses.',
+    inputs: [{ label: 'Name', name: 'as', now: isNameTaken ? '' : vm, isRequired: true }],
+  });
+  return html`<section id="backups"><h2>${vm}, deleted ${time(deleted)}</h2>
+    ${loaded(`vms/${vm}/backups?all=true&vmId=${vmId}`, (/** @type {Backup[]} */ all) =>
+    items(all.map((backup) => backupItem(vm, me, backup, operatesAllVms(me) ? restore(backup) : nothing)), 'No backups or snapshots on servers that are up.'))}</section>`;
+};
