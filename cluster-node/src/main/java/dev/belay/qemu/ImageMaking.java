@@ -1,11 +1,13 @@
 package dev.belay.qemu;
 
 import dev.belay.input.StepNews;
+import dev.belay.model.ByteCount;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.Firmware;
+import dev.belay.os.LongTool;
 import dev.belay.os.Tool;
-import dev.belay.qemu.backup.ImageSaving;
 import dev.belay.qemu.disk.BootLayout;
+import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.ImageSource;
 import dev.belay.qemu.disk.ImageSource.Source;
@@ -37,12 +39,14 @@ final class ImageMaking implements GuestLine {
     /** What is left of the hundred is for the sum. */
     private static final int CONVERTED = 80;
 
+    /** An installer ISO or a cloud image should not wait for hours behind backups. */
+    private static final long QUEUED_FROM = 8L << 30;
+
     private final QemuSettings settings;
     private final ServerImages images;
     private final String name;
     private final Path file;
     private final Admission admission;
-    private final ImageSaving saving;
     private final StepNews news = new StepNews();
     private final CountDownLatch heard = new CountDownLatch(1);
     private volatile boolean isUnwanted;
@@ -58,8 +62,7 @@ final class ImageMaking implements GuestLine {
         this.name = name;
         this.file = file;
         this.admission = admission;
-        this.saving = new ImageSaving(settings);
-    }
+        }
 
     /**
      * Returns when there is an image, or nothing of it.
@@ -80,12 +83,13 @@ final class ImageMaking implements GuestLine {
         var source = sources.look(file);
         var part = images.begin();
         try {
-            images.refuseWithoutRoom(source.needed());
             whenBegun.accept(this);
             try {
                 awaitListener(listensWithin);
-                sources.refuseCutOff(source);
-                admit(part, source, write(source, part));
+                sources.refuseCutOff(source, _ -> refuseUnwanted());
+                long needed = sources.neededBytes(source, _ -> refuseUnwanted());
+                images.refuseWithoutRoom(needed);
+                admit(part, source, writeInTurn(source, needed, part));
             } catch (IOException | RuntimeException e) {
                 log.warn("Could not create image '{}' from {}", name, file, e);
                 news.failed(String.valueOf(e.getMessage()));
@@ -107,13 +111,42 @@ final class ImageMaking implements GuestLine {
         }
     }
 
-    private WrittenImage write(Source source, Path part) throws IOException {
+    private WrittenImage writeInTurn(Source source, long needed, Path part) throws IOException {
+        if (needed < QUEUED_FROM) {
+            return write(source, needed, part);
+        }
+        try (var _ =
+                images.bulk()
+                        .enter(
+                                BulkQueue.Urgency.BACKGROUND,
+                                0,
+                                "the import of image '%s'".formatted(name),
+                                running -> {
+                                    refuseUnwanted();
+                                    news.waitingFor(running);
+                                })) {
+            return write(source, needed, part);
+        }
+    }
+
+    /** Reports a phase that takes the job from one percentage to another. */
+    private void report(int from, int to, long done, long total) {
+        refuseUnwanted();
+        var count = new ByteCount(done, total);
+        if (from == 0) {
+            images.refuseWithoutRoomAt(count); // Only the first phase writes.
+        }
+        news.bytes(from + count.percent() * (to - from) / 100, done, total);
+    }
+
+    private WrittenImage write(Source source, long needed, Path part) throws IOException {
         if (source.medium()) {
             return copy(source, part);
         }
         Files.createFile(part);
-        saving.convert(
+        var convert =
                 List.of(
+                        "nice", settings.img().toString(), "convert", "-p",
                         "-t",
                         DiskFiles.bypassesCache(part) ? "none" : "writeback",
                         "-f",
@@ -121,12 +154,13 @@ final class ImageMaking implements GuestLine {
                         "-O",
                         "qcow2",
                         file.toString(),
-                        part.toString()),
-                percent -> {
-                    images.refuseWithoutRoomAt(percent, source.needed());
-                    news.percent(percent * CONVERTED / 100);
-                });
-        return WrittenImage.of(part);
+                        part.toString());
+        var result = LongTool.of(convert).run(status -> report(0, CONVERTED, status.bytesOf(needed), needed));
+        if (!result.ok()) {
+            throw new HypervisorException("Cannot convert %s: %s".formatted(Tool.word(file.toString()), result.complaint()), false);
+        }
+        long length = Files.size(part);
+        return WrittenImage.of(part, done -> report(CONVERTED, 100, done, length));
     }
 
     private WrittenImage copy(Source medium, Path part) throws IOException {
@@ -136,11 +170,7 @@ final class ImageMaking implements GuestLine {
                             in,
                             part,
                             medium.length(),
-                            percent -> {
-                                refuseUnwanted();
-                                images.refuseWithoutRoomAt(percent, medium.length());
-                                news.percent(percent);
-                            });
+                            done -> report(0, 100, done, medium.length()));
             if (written.bytes() != medium.length()) {
                 throw new HypervisorException(
                         "The file %s changed while it was being copied (original size: %d bytes). Try again when nothing is writing to it."
@@ -203,7 +233,6 @@ final class ImageMaking implements GuestLine {
     public void close() {
         isUnwanted = true;
         heard.countDown();
-        saving.breakOff();
         news.end();
     }
 }

@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.model.ByteCount;
 import dev.belay.model.ClusterImage;
 import dev.belay.os.DurableFile;
 import dev.belay.qemu.disk.BulkQueue;
@@ -48,6 +49,9 @@ final class ServerImages implements ImageStore {
 
     private static final int MOST_AT_ONCE = 2;
 
+    /** Includes the images that wait in the queue, and leaves room for all finished uploads. */
+    private static final int MAX_ADDITIONS = 8;
+
     /** The folder for images of an earlier cluster. Their names have their sums, so all fit in. */
     private static final String EARLIER_CLUSTER = "before-this-cluster";
 
@@ -59,7 +63,7 @@ final class ServerImages implements ImageStore {
     private final BulkQueue bulk;
     private final ImagePaths paths;
     private final Semaphore sendings = new Semaphore(MOST_AT_ONCE);
-    private final Semaphore additions = new Semaphore(MOST_AT_ONCE);
+    private final Semaphore additions = new Semaphore(MAX_ADDITIONS);
 
     /** Files that are being written. Those of earlier processes are not among them. */
     private final Set<Path> begun = ConcurrentHashMap.newKeySet();
@@ -105,7 +109,7 @@ final class ServerImages implements ImageStore {
             return CompletableFuture.failedFuture(
                     new HypervisorException(
                             "Server %s is already importing %d images. Try again when one has finished."
-                                    .formatted(settings.serverName(), MOST_AT_ONCE),
+                                    .formatted(settings.serverName(), MAX_ADDITIONS),
                             false));
         }
         var begins = new CompletableFuture<GuestLine>();
@@ -163,10 +167,10 @@ final class ServerImages implements ImageStore {
                             bytes,
                             part,
                             image.bytes(),
-                            percent -> {
-                                refuseWithoutRoomAt(percent, image.bytes());
-                                lacking.put(
-                                        image.reference(), "%d%% transferred".formatted(percent));
+                            done -> {
+                                var count = new ByteCount(done, image.bytes());
+                                refuseWithoutRoomAt(count);
+                                lacking.put(image.reference(), "%d%% transferred (%s)".formatted(count.percent(), count.text()));
                             });
             if (written.bytes() != image.bytes() || !written.sum().equals(image.sum())) {
                 throw new IOException(
@@ -196,11 +200,9 @@ final class ServerImages implements ImageStore {
     /**
      * Looks again while a file is being written: guests write to the same disk, and so does whoever
      * makes another image.
-     *
-     * @param bytes as long will the file be
      */
-    void refuseWithoutRoomAt(int percent, long bytes) {
-        refuseWithoutRoom(percent < 100 ? bytes / 100 : 0);
+    void refuseWithoutRoomAt(ByteCount written) {
+        refuseWithoutRoom(written.percent() < 100 ? written.total() / 100 : 0);
     }
 
     void refuseWithoutRoom(long bytes) {

@@ -10,7 +10,8 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.HexFormat;
-import java.util.function.IntConsumer;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
 
 /**
  * A file as it was written.
@@ -29,14 +30,14 @@ record WrittenImage(long bytes, String sum) {
     /**
      * Returns when all is on the disk.
      *
-     * @param expected so many bytes, for the progress; more than that are not written
+     * @param expected so many bytes; more than that are not written
+     * @param progress gets the bytes written so far, after each block
      */
-    static WrittenImage copy(InputStream from, Path to, long expected, IntConsumer percent)
+    static WrittenImage copy(InputStream from, Path to, long expected, LongConsumer progress)
             throws IOException {
         var sum = Sha256.digest();
         long bytes = 0;
         long forced = 0;
-        int told = -1;
         try (var file =
                 FileChannel.open(to, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
             var block = new byte[BLOCK];
@@ -50,11 +51,7 @@ record WrittenImage(long bytes, String sum) {
                     file.force(false);
                     forced = bytes;
                 }
-                int now = (int) (100 * bytes / Math.max(1, expected));
-                if (now > told) {
-                    told = now;
-                    percent.accept(Math.min(100, now));
-                }
+                progress.accept(bytes);
             }
             file.force(true);
         }
@@ -62,9 +59,10 @@ record WrittenImage(long bytes, String sum) {
     }
 
     /** Reads a file that another program has written, and returns when all of it is on the disk. */
-    static WrittenImage of(Path file) throws IOException {
+    static WrittenImage of(Path file, LongConsumer progress) throws IOException {
         DurableFile.force(file);
-        var sum = Checksum.of(file, _ -> {});
+        var done = new AtomicLong();
+        var sum = Checksum.of(file, block -> progress.accept(done.addAndGet(block)));
         return new WrittenImage(sum.bytes(), sum.sha256());
     }
 }

@@ -1,7 +1,6 @@
 package dev.belay.cli.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.backup.Checksum;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ApiCommand;
@@ -9,11 +8,14 @@ import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
 import dev.belay.input.Progress;
+import dev.belay.model.ByteCount;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -109,10 +111,14 @@ public final class ImageCommand extends ApiCommand {
                     "%s is missing, empty or unreadable.".formatted(file),
                     "With --upload, specify a file on this machine.");
         }
-        var sent =
-                Checksum.percentOf(
-                        length,
-                        percent -> session.report("Uploading %s: %d%%".formatted(name, percent)));
+        var done = new AtomicLong();
+        LongConsumer sent =
+                block -> {
+                    var now = new ByteCount(done.addAndGet(block), length);
+                    if (now.percent() > new ByteCount(now.done() - block, length).percent()) {
+                        session.report("Uploading %s: %d%% (%s)".formatted(name, now.percent(), now.text()));
+                    }
+                };
         try (var in =
                 new FilterInputStream(Files.newInputStream(file)) {
                     @Override

@@ -16,7 +16,7 @@ import java.time.Duration;
 import java.util.HexFormat;
 import java.util.UUID;
 import java.util.concurrent.Semaphore;
-import java.util.function.IntConsumer;
+import java.util.function.LongConsumer;
 import java.util.function.ToLongFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -77,9 +77,10 @@ public final class ImageTransfer {
 
     /**
      * @param length negative if unknown
+     * @param progress gets the bytes received so far
      */
     void receive(
-            InputStream in, long length, Path file, ExpectedChecksum expected, IntConsumer percent)
+            InputStream in, long length, Path file, ExpectedChecksum expected, LongConsumer progress)
             throws IOException {
         sweep();
         Files.createDirectories(
@@ -88,7 +89,6 @@ public final class ImageTransfer {
         // The image is then made from this file, next to it.
         requireRoom(2 * Math.clamp(length, 0, Long.MAX_VALUE / 4));
         long received = 0;
-        int told = 0;
         var digest = Sha256.digest();
         var buffer = new byte[BUFFER];
         try (var out =
@@ -105,10 +105,7 @@ public final class ImageTransfer {
                     out.force(false);
                     requireRoom(0);
                 }
-                if (length > 0 && 100 * received / length > told) {
-                    told = (int) (100 * received / length);
-                    percent.accept(told);
-                }
+                progress.accept(received);
             }
         }
         if (length >= 0 && received != length) {

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicLong;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.scaladsl.model.EntityStreamException;
 import org.apache.pekko.stream.StreamTcpException;
@@ -45,7 +46,7 @@ record RemoteImages(
                                         response.length(),
                                         file,
                                         expected,
-                                        progress::percent);
+                                        done -> progress.bytes(done, Math.max(0, response.length())));
                             }
                         });
         return releasing(Tasks.then(downloading, _ -> add(name, file, by)), file);
@@ -63,12 +64,9 @@ record RemoteImages(
                                 throw new IOException(
                                         "it is missing or not a regular file. Check the path on the server");
                             }
-                            expected.verify(
-                                    Checksum.of(
-                                                    file,
-                                                    Checksum.percentOf(
-                                                            Files.size(file), progress::percent))
-                                            .sha256());
+                            long length = Files.size(file);
+                            var done = new AtomicLong();
+                            expected.verify(Checksum.of(file, block -> progress.bytes(done.addAndGet(block), length)).sha256());
                         });
         return releasing(
                 Tasks.then(

@@ -19,6 +19,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -35,7 +36,7 @@ final class ImportJob implements GuestLine {
     /** A client that is not reading by then was told that its request timed out. */
     private static final Duration CLIENT_TIMEOUT = Duration.ofSeconds(30);
 
-    private final ImportPlan plan;
+    private final CompletableFuture<ImportPlan> pending;
     private final Staging staging;
     private final VmCreator creator;
     private final Path directory;
@@ -43,17 +44,19 @@ final class ImportJob implements GuestLine {
     private final StepNews news = new StepNews();
     private final CountDownLatch hasClient = new CountDownLatch(1);
 
-    private boolean isCreating;
+    
+    /** How many VMs the cluster has been asked to create. */
+    private int requested;
 
-    private ImportJob(ImportPlan plan, Staging staging, VmCreator creator) {
-        this.plan = plan;
+    private ImportJob(CompletableFuture<ImportPlan> plan, Staging staging, VmCreator creator) {
+        this.pending = plan.copy();
         this.staging = staging;
         this.creator = creator;
         this.directory = staging.reserve();
         this.monitor = staging.monitor(directory);
     }
 
-    static ImportJob start(ImportPlan plan, Staging staging, VmCreator creator) {
+    static ImportJob start(CompletableFuture<ImportPlan> plan, Staging staging, VmCreator creator) {
         var job = new ImportJob(plan, staging, creator);
         Thread.ofPlatform().daemon().name("import").start(job::run);
         return job;
@@ -64,12 +67,15 @@ final class ImportJob implements GuestLine {
             if (!hasClient.await(CLIENT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
                 close();
             }
+            if (!pending.isDone()) {
+                news.waitingFor("the source to be read and checked");
+            }
+            var plan = pending.join();
             monitor.check();
             Files.createDirectories(directory);
             Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
-            news.percent(0);
-            plan.copy(directory, monitor, news::percent);
-            create();
+            staging.copy(plan, directory, monitor, news);
+            create(plan);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (IOException | RuntimeException e) {
@@ -80,9 +86,9 @@ final class ImportJob implements GuestLine {
         }
     }
 
-    private void create() {
+    private void create(ImportPlan plan) {
         var specs = plan.vms().stream().map(vm -> plan.withCopiedDisks(vm, directory)).toList();
-        isCreating = true;
+        requested = specs.size();
         var warnings =
                 creator.create(specs.stream().map(VmFile::parsed).toList())
                         .toCompletableFuture()
@@ -94,7 +100,7 @@ final class ImportJob implements GuestLine {
                     new ImportResource.ImportedVm(
                             VmFile.of(specs.get(k)),
                             vm.summary(),
-                            Stream.concat(vm.warnings().stream(), warnings.get(k).stream())
+                            Stream.concat(plan.warnings(vm).stream(), warnings.get(k).stream())
                                     .toList()));
         }
         news.tell(Map.of("done", true, "server", staging.server().value(), "vms", vms));
@@ -103,9 +109,9 @@ final class ImportJob implements GuestLine {
     private void failed(Throwable why) {
         // If a VM may exist, its disks stay until the sweep finds them unused.
         boolean mayExist =
-                isCreating
+                requested > 0
                         && !(why instanceof ProblemException e
-                                && plan.vms().size() == 1
+                                && requested == 1
                                 && e.problem().code() != Problem.Code.OUTCOME_UNKNOWN);
         try {
             if (!mayExist) {
@@ -144,7 +150,9 @@ final class ImportJob implements GuestLine {
 
     @Override
     public void close() {
-        monitor.abort(new ImportException("The import was canceled.", "Start it again."));
+        var canceled = new ImportException("The import was canceled.", "Start it again.");
+        monitor.abort(canceled);
+        pending.completeExceptionally(canceled);
         hasClient.countDown();
         news.end();
     }

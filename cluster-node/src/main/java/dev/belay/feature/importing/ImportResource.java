@@ -71,24 +71,28 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
                                 "Send the request to the server that has the files (--api)."));
         var plan = read(files, wish);
         if (dryRun) {
-            return plan.thenApply(ImportResource::preview);
+            return awaitBriefly(plan)
+                    .thenApply(_ -> {
+                        if (!plan.isDone()) {
+                            throw conflict(
+                                    "Timed out reading the source for a preview.",
+                                    "Check that its storage is responding. The import itself has no time limit.");
+                        }
+                        return preview(plan.join());
+                    });
         }
         var creator = new VmCreator(api, caller);
-        return plan.thenCompose(read ->
-                check(read, creator, files.server())
-                        .thenApply(_ ->
-                                api.tasks()
-                                        .answer(
-                                                request,
-                                                "Import "
-                                                        + Fields.shown(
-                                                                String.valueOf(
-                                                                        wish.path().getFileName())),
-                                                Optional.empty(),
-                                                GuestStreams.here(
-                                                                ImportJob.start(
-                                                                        read, files, creator))
-                                                        .listening())));
+        var checked = plan.thenCompose(read -> check(read, creator, files.server()).thenApply(_ -> read));
+        var title = "Import " + Fields.shown(String.valueOf(wish.path().getFileName()));
+        // If the checks take long, the job waits for them, and reports a refusal in its stream.
+        return awaitBriefly(checked)
+                .thenApply(_ -> GuestStreams.here(ImportJob.start(checked, files, creator)))
+                .thenApply(job -> api.tasks().answer(request, title, Optional.empty(), job.listening()));
+    }
+
+    /** Completes like the plan, or normally when the HTTP response cannot wait any longer. */
+    private static CompletionStage<?> awaitBriefly(CompletableFuture<ImportPlan> plan) {
+        return plan.thenApply(_ -> true).completeOnTimeout(false, READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     private CompletionStage<?> check(ImportPlan plan, VmCreator creator, ServerName self) {
@@ -149,7 +153,7 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
                         .toList();
         var vms = new ArrayList<ImportedVm>();
         for (var vm : plan.vms()) {
-            var warnings = new ArrayList<>(vm.warnings());
+            var warnings = new ArrayList<>(plan.warnings(vm));
             if (vms.isEmpty()) {
                 warnings.addAll(obstacles);
             }
@@ -159,7 +163,7 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
     }
 
     /** Uses a thread of its own, because the source may be on storage that hangs. */
-    private static CompletionStage<ImportPlan> read(Staging files, ImportRequest wish) {
+    private static CompletableFuture<ImportPlan> read(Staging files, ImportRequest wish) {
         if (!READERS.tryAcquire()) {
             throw conflict(
                     "This server is still reading other sources.",
@@ -187,12 +191,6 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
                         READERS.release();
                     }
                 });
-        CompletableFuture.delayedExecutor(READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
-                .execute(() ->
-                        plan.completeExceptionally(
-                                conflict(
-                                        "Timed out reading the source.",
-                                        "Check that its storage is responding, or copy it to this server.")));
         return plan;
     }
 

@@ -12,6 +12,7 @@ import java.nio.channels.NonWritableChannelException;
 import java.nio.channels.SeekableByteChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.text.Normalizer;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -56,26 +57,46 @@ final class Archives {
         try (var channel = new HeaderChannel(FileChannel.open(file));
                 var tar = new TarFile(channel)) {
             for (var entry : tar.getEntries()) {
+                // The library miscalculates where such a member's data starts.
+                if (entry.isPaxGNU1XSparse()) {
+                    throw new IOException("it has a sparse file in PAX format");
+                }
                 if (isPlain(entry)) {
-                    var name = entry.getName().replaceFirst("^\\./", "");
-                    members.putIfAbsent(
-                            name,
+                    // As in tar, a member that was appended later replaces the earlier one.
+                    members.put(
+                            name(entry.getName()),
                             new Slice(
-                                    Slice.shown(file + "/" + name),
+                                    Slice.shown(file + "/" + name(entry.getName())),
                                     file,
                                     entry.getDataOffset(),
-                                    entry.getSize(),
-                                    true));
+                                    entry.getRealSize(),
+                                    true,
+                                    entry.getOrderedSparseHeaders().stream()
+                                            .map(run -> new Slice.Run(run.getOffset(), run.getNumbytes()))
+                                            .toList()));
                 }
             }
         } catch (IOException | IllegalArgumentException e) {
-            throw damaged(file, e.getMessage());
+            throw new ImportException(
+                    "The archive %s is truncated or damaged, or uses an unsupported tar feature: %s."
+                            .formatted(Slice.shown(file), Slice.shown(String.valueOf(e.getMessage()))),
+                    "If tar can extract it, import the extracted .ovf file. Otherwise, export or copy it again.");
         }
         return members;
     }
 
+    /** Returns a path without {@code ./}, and with the accents that macOS splits off joined. */
+    static String name(String path) {
+        return Normalizer.normalize(path.replaceAll("(?<![^/])\\./", ""), Normalizer.Form.NFC);
+    }
+
+    /** Returns whether this is where macOS keeps the extended attributes of another file. */
+    static boolean isAppleDouble(String path) {
+        return path.startsWith("._", path.lastIndexOf('/') + 1);
+    }
+
     private static boolean isPlain(TarArchiveEntry entry) {
-        return entry.isFile() && !entry.isLink() && !entry.isSymbolicLink() && !entry.isSparse();
+        return entry.isFile() && !entry.isLink() && !entry.isSymbolicLink() && !isAppleDouble(entry.getName());
     }
 
     static ImportException damaged(Path file, @Nullable String why) {
@@ -126,11 +147,15 @@ final class Archives {
             };
         }
 
-        /** Returns the next entry. The content of the previous one must have been read. */
+        /** Returns the next file. The content of the previous one must have been read. */
         Optional<TarArchiveEntry> next() {
             allowance = MAX_HEADER_BYTES;
             try {
-                return Optional.ofNullable(tar.getNextEntry());
+                var entry = tar.getNextEntry();
+                while (entry != null && (entry.isDirectory() || isAppleDouble(entry.getName()))) {
+                    entry = tar.getNextEntry();
+                }
+                return Optional.ofNullable(entry);
             } catch (IOException | IllegalArgumentException e) {
                 throw damaged(file, e.getMessage());
             }

@@ -1,40 +1,41 @@
 package dev.belay.foreign.disk;
 
-import dev.belay.foreign.ForeignVm;
 import dev.belay.foreign.ImportException;
 import dev.belay.input.Fields;
+import dev.belay.input.StepNews;
+import dev.belay.model.ByteCount;
 import dev.belay.os.DurableFile;
-import dev.belay.os.Waiting;
+import dev.belay.os.LongTool;
 import dev.belay.qemu.host.QemuSettings;
 import java.io.EOFException;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.DoubleConsumer;
-import java.util.function.IntConsumer;
-import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.ZipException;
 import org.apache.commons.io.input.BoundedInputStream;
 
 /** Copies the disks of one import, while other threads watch free space and verify checksums. */
 final class DiskCopier {
-    private static final long SPACE_CHECK_MILLIS = 100;
+    /** 100% would suggest that the VM exists. */
+    private static final int LAST_PERCENT = 99;
 
     private final QemuSettings settings;
     private final Export export;
     private final List<ImportPlan.Disk> disks;
     private final Path directory;
     private final Monitor monitor;
-    private final IntConsumer percent;
-    private double total;
-    private double done;
-    private int reported;
+    private final StepNews news;
+    private long total;
+    private long done;
+    private volatile boolean isCopied;
 
     DiskCopier(
             QemuSettings settings,
@@ -42,78 +43,49 @@ final class DiskCopier {
             List<ImportPlan.Disk> disks,
             Path directory,
             Monitor monitor,
-            IntConsumer percent) {
+            StepNews news) {
         this.settings = settings;
         this.export = export;
         this.disks = disks;
         this.directory = directory;
         this.monitor = monitor;
-        this.percent = percent;
+        this.news = news;
     }
 
     void run() throws IOException {
-        var checksums = export.checksums(references());
-        var verifier =
-                Thread.ofPlatform().daemon().name("import-verify").start(() -> verify(checksums));
-        var spaceWatch = Thread.ofVirtual().name("import-space").start(this::watchSpace);
-        try {
-            copyAll();
-            verifier.join();
-            monitor.check();
-        } catch (IOException | RuntimeException e) {
-            // An abort kills processes, and its reason matters more than their errors.
-            monitor.check();
-            throw e;
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new IOException(e);
-        } finally {
-            spaceWatch.interrupt();
-            verifier.interrupt();
-        }
+        var checksums = export.checksums(disks.stream().flatMap(disk -> disk.source().files().stream()).toList());
+        monitor.supervise(LongTool.STALL_LIMIT, this::copyAll, () -> verify(checksums));
     }
 
-    private List<String> references() {
-        return disks.stream()
-                .flatMap(disk ->
-                        disk.foreign().origin() instanceof ForeignVm.File file
-                                ? Stream.of(file.reference())
-                                : Stream.empty())
-                .toList();
-    }
-
-    private void verify(List<FileChecksum> checksums) {
-        try {
-            for (var checksum : checksums) {
-                checksum.verify(monitor);
-            }
-        } catch (ImportException e) {
-            monitor.abort(e);
-        } catch (IOException | RuntimeException e) {
-            monitor.abort(
-                    new ImportException(
-                            "Cannot verify the manifest's checksums: %s.".formatted(e),
-                            "Check the storage that has the source."));
-        }
-    }
-
-    private void watchSpace() {
-        while (Waiting.millis(SPACE_CHECK_MILLIS)) {
-            monitor.requireSpace(0);
+    private void verify(List<FileChecksum> checksums) throws IOException {
+        long all = checksums.stream().mapToLong(checksum -> checksum.file().length()).sum();
+        var verified = new AtomicLong();
+        for (var checksum : checksums) {
+            checksum.verify(block -> {
+                monitor.check();
+                long now = verified.addAndGet(block);
+                if (isCopied) {
+                    news.bytes(LAST_PERCENT, now, all);
+                }
+            });
         }
     }
 
     private void copyAll() throws IOException {
         var chunked = new HashMap<String, XvaDisks.Target>();
-        var needed = new ArrayList<Long>();
+        var copies = new HashMap<Path, ChainCopy>();
         for (var disk : disks) {
-            needed.add(
+            total +=
                     switch (disk.source()) {
-                        case DiskSource.Image(var chain, _) -> chain.neededBytes(settings, monitor);
-                        case DiskSource.Gzipped(var file, _) -> 2 * file.length();
+                        case DiskSource.Image(var chain) -> {
+                            var copy = ChainCopy.prepare(settings, chain, monitor, disk.checks()::warn);
+                            copies.put(target(disk), copy);
+                            yield copy.neededBytes();
+                        }
+                        case DiskSource.Packed packed -> 2 * packed.storedBytes();
                         case DiskSource.Chunks _, DiskSource.Blank _ -> 0L;
                         case DiskSource.Missing(var why) -> throw why;
-                    });
+                    };
             if (disk.source() instanceof DiskSource.Chunks(var name)
                     && chunked.put(name, new XvaDisks.Target(target(disk), disk.size())) != null) {
                 throw new ImportException(
@@ -122,25 +94,27 @@ final class DiskCopier {
             }
         }
         long archive = chunked.isEmpty() ? 0 : Files.size(export.file());
-        total = Math.max(1, archive + needed.stream().mapToLong(Long::longValue).sum());
-        monitor.requireSpace((long) total);
+        total += archive;
+        monitor.requireSpace(total);
         monitor.check();
         if (!chunked.isEmpty()) {
             XvaDisks.extract(export.file(), chunked, monitor, step(archive));
         }
-        for (int k = 0; k < disks.size(); k++) {
-            var disk = disks.get(k);
-            if (disk.source() instanceof DiskSource.Image(var chain, _)) {
-                chain.copy(target(disk), monitor, step(needed.get(k)));
-            } else if (disk.source() instanceof DiskSource.Gzipped packed) {
-                unpackAndCopy(packed, target(disk));
+        for (var disk : disks) {
+            var copy = copies.get(target(disk));
+            if (copy != null) {
+                copy.writeTo(target(disk), step(copy.neededBytes()));
+            } else if (disk.source() instanceof DiskSource.Packed packed) {
+                unpackAndCopy(disk, packed);
             }
             if (Files.exists(target(disk))) {
                 DurableFile.force(target(disk), StandardOpenOption.WRITE);
+                disk.checks().checkCopy(disk.foreign(), target(disk));
             }
         }
         DurableFile.force(directory);
         DurableFile.force(Export.parent(directory));
+        isCopied = true;
     }
 
     private Path target(ImportPlan.Disk disk) {
@@ -149,24 +123,22 @@ final class DiskCopier {
 
     /** Returns what reports the next step, which has this share of the total. */
     private DoubleConsumer step(long share) {
-        double before = done;
+        long before = done;
         done += share;
         return fraction -> {
-            // 100 % would suggest that the VM exists.
-            int now = (int) Math.min(99, 100 * (before + fraction * share) / total);
-            if (now > reported) {
-                reported = now;
-                percent.accept(now);
-            }
+            monitor.check();
+            var now = new ByteCount(before + (long) (fraction * share), total);
+            news.bytes(Math.min(LAST_PERCENT, now.percent()), now.done(), total);
         };
     }
 
-    private void unpackAndCopy(DiskSource.Gzipped packed, Path target) throws IOException {
-        var file = packed.file();
+    private void unpackAndCopy(ImportPlan.Disk disk, DiskSource.Packed packed) throws IOException {
+        var file = packed.parts().getFirst();
         var unpacked = directory.resolve("unpacked");
-        var progress = step(file.length());
-        try (var counted = BoundedInputStream.builder().setInputStream(file.open()).get();
-                var in = new GZIPInputStream(counted, RawFile.CHUNK);
+        var progress = step(packed.storedBytes());
+        long packedLength = packed.length();
+        try (var counted = BoundedInputStream.builder().setInputStream(Slice.join(packed.parts())).get();
+                InputStream in = packed.gzip() ? new GZIPInputStream(counted, RawFile.CHUNK) : counted;
                 var out = new RawFile(unpacked, monitor)) {
             var buffer = new byte[RawFile.CHUNK];
             long offset = 0;
@@ -174,7 +146,7 @@ final class DiskCopier {
                     (length = in.readNBytes(buffer, 0, buffer.length)) > 0;
                     offset += length) {
                 out.write(offset, buffer, length);
-                progress.accept((double) counted.getCount() / file.length());
+                progress.accept((double) counted.getCount() / packedLength);
             }
             out.setLength(offset);
         } catch (EOFException | ZipException e) {
@@ -185,12 +157,14 @@ final class DiskCopier {
         var chain =
                 ImageChain.of(
                         settings,
-                        new Slice(file.name(), unpacked, 0, Files.size(unpacked), false),
+                        new Slice(file.name(), unpacked, 0, Files.size(unpacked), false, List.of()),
                         packed.format(),
                         Optional.empty());
-        monitor.requireSpace(chain.neededBytes(settings, monitor));
+        disk.checks().checkContent(disk.foreign(), chain);
+        var copy = ChainCopy.prepare(settings, chain, monitor, disk.checks()::warn);
+        monitor.requireSpace(copy.neededBytes());
         monitor.check();
-        chain.copy(target, monitor, step(file.length()));
+        copy.writeTo(target(disk), step(packed.storedBytes()));
         Files.delete(unpacked);
     }
 }

@@ -2,11 +2,13 @@ package dev.belay.foreign.disk;
 
 import dev.belay.foreign.ImportException;
 import dev.belay.input.Fields;
+import dev.belay.os.NativeDigest;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.LongConsumer;
 import java.util.regex.Pattern;
 
 /** A file and the checksum that an OVF manifest gives for it. */
@@ -39,28 +41,21 @@ record FileChecksum(Slice file, Expected expected) {
         return found;
     }
 
-    /** Uses coreutils, because the JDK's hashes are slow without the optimizing compiler. */
-    void verify(Monitor monitor) throws IOException {
-        var process = new ProcessBuilder("nice", "sha" + expected.algorithm + "sum").start();
-        try {
-            try (var in = file.open();
-                    var out = process.getOutputStream()) {
-                var buffer = new byte[1 << 20];
-                for (int length = in.read(buffer); length >= 0; length = in.read(buffer)) {
-                    monitor.check();
-                    out.write(buffer, 0, length);
-                }
+    /** Reads the file, and tells {@code progress} the length of each block. */
+    void verify(LongConsumer progress) throws IOException {
+        var digest = NativeDigest.of("SHA-" + expected.algorithm);
+        try (var in = file.open()) {
+            var buffer = new byte[RawFile.CHUNK];
+            for (int length = in.read(buffer); length >= 0; length = in.read(buffer)) {
+                digest.update(buffer, 0, length);
+                progress.accept(length);
             }
-            var actual =
-                    new String(process.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);
-            if (!actual.startsWith(expected.hex + " ")) {
-                throw new ImportException(
-                        "%s does not match its SHA-%s checksum in the manifest (.mf)."
-                                .formatted(file.name(), expected.algorithm),
-                        "Export or copy it again. If you edited the file, remove the manifest.");
-            }
-        } finally {
-            process.destroyForcibly();
+        }
+        if (!HexFormat.of().formatHex(digest.digest()).equals(expected.hex)) {
+            throw new ImportException(
+                    "%s does not match its SHA-%s checksum in the manifest (.mf)."
+                            .formatted(file.name(), expected.algorithm),
+                    "Export or copy it again. If you edited the file, remove the manifest.");
         }
     }
 }

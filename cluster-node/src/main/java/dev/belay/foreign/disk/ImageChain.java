@@ -1,17 +1,15 @@
 package dev.belay.foreign.disk;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.NullNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.foreign.ImportException;
 import dev.belay.input.Fields;
-import dev.belay.os.Tool;
-import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.os.LongTool;
 import dev.belay.qemu.disk.ImageContent;
+import dev.belay.qemu.disk.VmdkDescriptor;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
-import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -25,22 +23,18 @@ import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.DoubleConsumer;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /**
  * A disk image and its parents. Every file is checked before QEMU is told to read it, and QEMU
  * never follows a name by itself.
  *
- * @param layers what QEMU reads, topmost first
- * @param checkpoints differencing VHDX files on top of those, oldest first
- * @param size the virtual size in bytes
+ * @param layers topmost first
  */
-record ImageChain(List<Layer> layers, List<Slice> checkpoints, long size) {
+record ImageChain(List<Layer> layers) {
     /** Hyper-V allows 50 checkpoints, and VMware 32 snapshots. */
     private static final int MAX_DEPTH = 64;
-
-    /** An image's last cluster need not be written to its end. */
-    private static final long SLACK = 64 * 1024;
 
     private static final Map<String, String> FORMATS =
             Map.of(
@@ -48,9 +42,24 @@ record ImageChain(List<Layer> layers, List<Slice> checkpoints, long size) {
                     "qcow2", "qcow2", "vdi", "vdi", "raw", "raw");
 
     /**
+     * One image of a chain.
+     *
+     * @param reference where its child expects it, which may be a path of the old host
+     * @param size the virtual size in bytes
      * @param extents the files with its data, by the offset on the disk at which each starts
+     * @param isDelta whether Belay has its own reader for the changes in it
      */
-    record Layer(Slice file, String format, NavigableMap<Long, Slice> extents) {
+    record Layer(
+            Slice file,
+            String reference,
+            String format,
+            long size,
+            NavigableMap<Long, Slice> extents,
+            boolean isDelta) {
+        List<Slice> files() {
+            return Stream.concat(Stream.of(file), extents.values().stream()).distinct().toList();
+        }
+
         long bytes() {
             return extents.values().stream().mapToLong(Slice::length).sum();
         }
@@ -58,6 +67,10 @@ record ImageChain(List<Layer> layers, List<Slice> checkpoints, long size) {
         Slice extentAt(long offset) {
             return extents.headMap(offset, true).lastEntry().getValue();
         }
+    }
+
+    Layer top() {
+        return layers.getFirst();
     }
 
     /** Returns the format that a file name stands for. */
@@ -82,34 +95,40 @@ record ImageChain(List<Layer> layers, List<Slice> checkpoints, long size) {
         var allowed = directory.filter(_ -> format.isPresent() && !top.isMember());
         var file = top;
         var type = format.isPresent() ? format.get() : probe(top);
-        var checkpoints = new ArrayList<Slice>();
-        long size = 0;
+        var layers = new ArrayList<Layer>();
         if (type.equals("vhdx") && !top.isMember()) {
             var vhdx = readVhdx(file);
-            size = vhdx.size();
             while (!vhdx.parentPaths().isEmpty()) {
-                checkpoints.addFirst(file);
-                var parentFile = parent(file, vhdx.parentPaths(), allowed, checkpoints.size());
+                layers.add(new Layer(file, file.name(), type, vhdx.size(), new TreeMap<>(Map.of(0L, file)), true));
+                var parentFile = parent(file, vhdx.parentPaths(), allowed, layers.size());
                 var parent = readVhdx(parentFile);
                 if (!vhdx.isChildOf(parent)) {
-                    throw new ImportException(
-                            "%s is not the parent that %s was created from, or it has changed since."
-                                    .formatted(parentFile.name(), file.name()),
-                            "Export the VM again, with all of its checkpoints.");
+                    throw wrongParent(parentFile, file);
                 }
                 file = parentFile;
                 vhdx = parent;
             }
         }
-        var layers = new ArrayList<Layer>();
+        var reference = file.name();
+        JsonNode parentId = MissingNode.getInstance();
         while (true) {
+            var descriptor = descriptor(file, type);
+            refuse(file, descriptor.flatMap(VmdkDescriptor::defect));
             var info = info(settings, file, type);
-            size = size > 0 ? size : info.path("virtual-size").asLong();
-            layers.add(new Layer(file, type, extents(file, info, allowed)));
-            if (!info.has("backing-filename")) {
-                return new ImageChain(layers, checkpoints, size);
+            long size = info.path("virtual-size").asLong();
+            refuse(file, descriptor.flatMap(text -> text.sizeDefect(size)));
+            var details = info.at("/format-specific/data");
+            if (!parentId.isMissingNode() && !parentId.equals(details.path("cid"))) {
+                throw wrongParent(file, layers.getLast().file());
             }
-            var name = info.path("backing-filename").asText();
+            parentId = details.path("parent-cid");
+            var name = descriptor.flatMap(VmdkDescriptor::parent).orElse(info.path("backing-filename").asText());
+            boolean isDelta = !name.isEmpty() && isEsxiDelta(details);
+            layers.add(new Layer(file, reference, type, size, extents(file, info, allowed), isDelta));
+            if (name.isEmpty()) {
+                return new ImageChain(layers);
+            }
+            reference = file.file().resolveSibling(name).normalize().toString();
             file = parent(file, List.of(name), allowed, layers.size());
             var declared =
                     Optional.ofNullable(info.path("backing-filename-format").textValue())
@@ -121,6 +140,30 @@ record ImageChain(List<Layer> layers, List<Slice> checkpoints, long size) {
             }
             type = declared.orElse("raw");
         }
+    }
+
+    private static Optional<VmdkDescriptor> descriptor(Slice file, String format) throws IOException {
+        return format.equals("vmdk")
+                ? Optional.of(new VmdkDescriptor(file.head(VmdkDescriptor.MAX_BYTES)))
+                : Optional.empty();
+    }
+
+    private static void refuse(Slice file, Optional<VmdkDescriptor.Defect> defect) {
+        if (defect.isPresent()) {
+            throw new ImportException(file.name() + " " + defect.get().cause(), defect.get().remedy());
+        }
+    }
+
+    private static boolean isEsxiDelta(JsonNode details) {
+        var types = details.path("extents").findValuesAsText("format");
+        return !types.isEmpty() && Set.of("VMFSSPARSE", "SESPARSE").containsAll(types);
+    }
+
+    private static ImportException wrongParent(Slice parent, Slice child) {
+        return new ImportException(
+                "%s is not the parent that %s was created from, or it has changed since."
+                        .formatted(parent.name(), child.name()),
+                "Export the VM again, with all of its snapshots or checkpoints.");
     }
 
     private static String probe(Slice file) throws IOException {
@@ -191,21 +234,20 @@ record ImageChain(List<Layer> layers, List<Slice> checkpoints, long size) {
                     "%s is a differencing VHD, which cannot be imported.".formatted(file.name()),
                     "Delete the VM's checkpoints in Hyper-V, and export it again.");
         }
+        // Opening a large image reads all of its tables, and a split VMDK has thousands of files.
+        var info = new CompletableFuture<JsonNode>();
         var result =
-                Tool.run(
-                        settings.patience(),
-                        List.of(
-                                settings.img().toString(),
-                                "info",
-                                "--output=json",
-                                "json:" + options(file, format)));
-        if (!result.ok() || !result.output().contains("{")) {
+                LongTool.of(List.of(settings.img().toString(), "info", "--output=json", "json:" + options(file, format)))
+                        .withStallLimit(settings.patience())
+                        .withOutput(output -> info.complete(StoredJson.MAPPER.readTree(output)))
+                        .run();
+        if (!result.ok()) {
             throw unreadable(file, result.complaint());
         }
-        return StoredJson.MAPPER.readTree(result.output().substring(result.output().indexOf('{')));
+        return info.join();
     }
 
-    private static ImportException unreadable(Slice file, String why) {
+    static ImportException unreadable(Slice file, String why) {
         if (why.contains(" lock") || why.contains("another process")) {
             return new ImportException(
                     "%s is in use by another program.".formatted(file.name()),
@@ -219,7 +261,7 @@ record ImageChain(List<Layer> layers, List<Slice> checkpoints, long size) {
                 "Check that all of the disk's files are present and complete, or export it again.");
     }
 
-    private static ObjectNode options(Slice file, String format) {
+    static ObjectNode options(Slice file, String format) {
         var options = StoredJson.MAPPER.createObjectNode().put("driver", format);
         return options.set("file", file.options());
     }
@@ -261,101 +303,11 @@ record ImageChain(List<Layer> layers, List<Slice> checkpoints, long size) {
                 || !Files.isRegularFile(Path.of(name))) {
             throw directory.outside(name);
         }
-        return Slice.of(Path.of(name));
+        return Slice.of(Path.of(name).toRealPath());
     }
 
-    private static ImportException truncated(Slice file) {
+    static ImportException truncated(Slice file) {
         return new ImportException(
                 "%s is truncated.".formatted(file.name()), "Export or copy it again.");
-    }
-
-    private String qemuName() {
-        JsonNode below = NullNode.getInstance();
-        for (var layer : layers.reversed()) {
-            var options = options(layer.file(), layer.format());
-            below = options.set("backing", below);
-        }
-        return "json:" + below;
-    }
-
-    /**
-     * Returns an upper bound for the space that the raw disk takes. Fails if a file ends before its
-     * data does, where QEMU would read zeros.
-     */
-    long neededBytes(QemuSettings settings, Monitor monitor) throws IOException {
-        var process =
-                new ProcessBuilder(settings.img().toString(), "map", "--output=json", qemuName())
-                        .redirectError(ProcessBuilder.Redirect.DISCARD)
-                        .start();
-        monitor.onAbort(process::destroyForcibly);
-        long compressed = 0;
-        long plain = 0;
-        // There may be millions of ranges, so they are not read at once.
-        try (var ranges =
-                StoredJson.MAPPER
-                        .readerFor(JsonNode.class)
-                        .<JsonNode>readValues(process.getInputStream())) {
-            while (ranges.hasNextValue()) {
-                monitor.check();
-                var range = ranges.nextValue();
-                long length = range.path("length").asLong();
-                if (range.path("compressed").asBoolean()) {
-                    compressed += length;
-                } else if (range.path("data").asBoolean()) {
-                    plain += range.path("zero").asBoolean() ? 0 : length;
-                    var extent =
-                            layers.get(range.path("depth").asInt())
-                                    .extentAt(range.path("start").asLong());
-                    long end = range.path("offset").asLong() + length - extent.offset();
-                    if (range.has("offset") && end - SLACK > extent.length()) {
-                        throw truncated(extent);
-                    }
-                }
-            }
-            if (process.onExit().join().exitValue() != 0) {
-                throw unreadable(layers.getFirst().file(), "its block map is damaged");
-            }
-        } catch (JsonProcessingException _) {
-            throw unreadable(layers.getFirst().file(), "its block map is damaged");
-        } finally {
-            process.destroyForcibly();
-        }
-        // QEMU maps all of a VHDX as data.
-        return compressed
-                + Math.min(plain, layers.stream().mapToLong(Layer::bytes).sum())
-                + checkpoints.stream().mapToLong(Slice::length).sum();
-    }
-
-    void copy(Path target, Monitor monitor, DoubleConsumer progress) throws IOException {
-        long base = Math.max(1, layers.stream().mapToLong(Layer::bytes).sum());
-        double total = base + checkpoints.stream().mapToLong(Slice::length).sum();
-        Files.createFile(target);
-        var cache = DiskFiles.bypassesCache(target) ? "none" : "writeback";
-        try {
-            monitor.converter()
-                    .convert(
-                            List.of("-t", cache, "-O", "raw", qemuName(), target.toString()),
-                            percent -> progress.accept(percent / 100.0 * base / total));
-        } catch (HypervisorException e) {
-            throw unreadable(
-                    layers.getFirst().file(),
-                    String.valueOf(e.getMessage()).replaceFirst("^.*?: ", ""));
-        }
-        long done = base;
-        for (var checkpoint : checkpoints) {
-            long before = done;
-            try (var channel = FileChannel.open(checkpoint.file());
-                    var raw = new RawFile(target, monitor)) {
-                var vhdx = new Vhdx(channel, checkpoint.name());
-                raw.setLength(vhdx.size());
-                vhdx.changes(
-                        raw::write,
-                        part -> {
-                            monitor.check();
-                            progress.accept((before + part * checkpoint.length()) / total);
-                        });
-            }
-            done += checkpoint.length();
-        }
     }
 }

@@ -6,6 +6,7 @@ import dev.belay.foreign.ImportOptions;
 import dev.belay.foreign.Mapping;
 import dev.belay.input.Amounts;
 import dev.belay.input.Fields;
+import dev.belay.input.StepNews;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
@@ -15,13 +16,13 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
-import java.util.function.IntConsumer;
+import java.util.stream.Stream;
 
 /** The VMs in a source, and where their disks' data is. Making one reads only metadata. Blocks. */
 public final class ImportPlan {
@@ -34,13 +35,12 @@ public final class ImportPlan {
     /** The disks of all VMs, in order. */
     private final List<Disk> disks = new ArrayList<>();
 
-    /** Disks from different datastores may have the same file name. */
-    private final Set<Slice> files = new HashSet<>();
+    private final Map<VmName, DiskChecks> checks = new HashMap<>();
 
     /**
      * @param size in bytes; 0 if it is known only after unpacking
      */
-    record Disk(VmName vm, DiskSpec spec, ForeignVm.Disk foreign, DiskSource source, long size) {}
+    record Disk(VmName vm, DiskSpec spec, ForeignVm.Disk foreign, DiskSource source, long size, DiskChecks checks) {}
 
     private ImportPlan(QemuSettings settings, Export export, List<Mapping> vms) {
         this.settings = settings;
@@ -81,21 +81,28 @@ public final class ImportPlan {
             }
         }
         for (var vm : plan.vms) {
-            plan.files.clear();
             for (int k = 0; k < vm.disks().size(); k++) {
                 var disk = vm.disks().get(k);
                 var override =
                         Optional.ofNullable(overrides.getOrDefault(disk.id(), overrides.get("")));
-                plan.add(vm.spec(), k, disk, DiskSource.of(settings, export, disk, override));
+                plan.add(vm.spec(), k, disk, override);
             }
         }
         return plan;
     }
 
-    private void add(VmSpec vm, int k, ForeignVm.Disk disk, DiskSource source) {
+    private DiskChecks checks(VmSpec vm) {
+        return checks.computeIfAbsent(vm.name(), _ -> new DiskChecks());
+    }
+
+    private void add(VmSpec vm, int k, ForeignVm.Disk disk, Optional<Path> override) throws IOException {
+        var source =
+                override.isPresent()
+                        ? DiskSource.given(settings, export, disk, override.get(), checks(vm))
+                        : DiskSource.of(settings, export, disk, checks(vm));
         long size =
                 source instanceof DiskSource.Image image
-                        ? image.chain().size()
+                        ? image.chain().top().size()
                         : disk.sizeBytes().orElse(0L);
         if (size > Amounts.MOST_DISK_MIB * MIB
                 || (size <= 0 && source instanceof DiskSource.Image)) {
@@ -104,24 +111,16 @@ public final class ImportPlan {
                             .formatted(Fields.shown(disk.id()), size / MIB, Amounts.MOST_DISK_MIB),
                     "Remove the disk from the VM, and export it again.");
         }
-        if (source instanceof DiskSource.Image(var chain, var file)
-                && (chain.layers().getFirst().format().equals("raw")
-                        || disk.origin() instanceof ForeignVm.Volume)
-                && size + MIB < disk.sizeBytes().orElse(0L)) {
-            // A raw disk has no header that would show it, and a volume is found only by its name.
-            throw new ImportException(
-                    "%s has %d MiB, but the description says %d MiB, so it is truncated or is another disk."
-                            .formatted(
-                                    file.name(), size / MIB, disk.sizeBytes().orElseThrow() / MIB),
-                    "Copy it again, or correct the size in the description.");
+        if (source instanceof DiskSource.Image(var chain)) {
+            checks(vm).checkContent(disk, chain);
         }
-        if (source instanceof DiskSource.Image(_, var file) && !files.add(file)) {
-            throw new ImportException(
-                    "Disk %s and another disk both resolve to %s."
-                            .formatted(Fields.shown(disk.id()), file.name()),
-                    "Pass each disk's own file with --disk ID=PATH. A shared disk needs a copy for each use.");
-        }
-        disks.add(new Disk(vm.name(), vm.disks().get(k), disk, source, size));
+        checks(vm).claim(disk, source);
+        disks.add(new Disk(vm.name(), vm.disks().get(k), disk, source, size, checks(vm)));
+    }
+
+    /** Returns the warnings about a VM, those about its data first. Copying may add some. */
+    public List<String> warnings(Mapping vm) {
+        return Stream.concat(checks(vm.spec()).warnings().stream(), vm.warnings().stream()).toList();
     }
 
     public List<Mapping> vms() {
@@ -146,8 +145,7 @@ public final class ImportPlan {
                 disk -> {
                     var sized = disk.spec().withSizeMiB(mebibytes(disk.size()));
                     return switch (disk.source()) {
-                        case DiskSource.Image(_, var file) -> sized.withPath(file.name());
-                        case DiskSource.Gzipped(var file, _) -> sized.withPath(file.name());
+                        case DiskSource.Image _, DiskSource.Packed _ -> sized.withPath(disk.source().files().getFirst().name());
                         case DiskSource.Chunks(var directory) ->
                                 sized.withPath(Slice.shown(export.file() + "/" + directory));
                         case DiskSource.Blank _, DiskSource.Missing _ -> sized;
@@ -192,7 +190,7 @@ public final class ImportPlan {
     }
 
     /** Writes each disk as a raw file, durably. The caller deletes the directory on failure. */
-    public void copy(Path directory, Monitor monitor, IntConsumer percent) throws IOException {
-        new DiskCopier(settings, export, disks, directory, monitor, percent).run();
+    void copy(Path directory, Monitor monitor, StepNews news) throws IOException {
+        new DiskCopier(settings, export, disks, directory, monitor, news).run();
     }
 }

@@ -4,6 +4,7 @@ import dev.belay.config.NodeSettings;
 import dev.belay.foreign.ImportOptions;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
+import dev.belay.input.StepNews;
 import dev.belay.model.ServerName;
 import dev.belay.os.Directories;
 import dev.belay.qemu.disk.BulkQueue;
@@ -29,7 +30,9 @@ import org.slf4j.LoggerFactory;
 /** The directories of this server's imports, from their creation until no VM needs them. */
 public final class Staging {
     private static final Logger log = LoggerFactory.getLogger(Staging.class);
-    private static final int MAX_AT_ONCE = 2;
+    
+    /** Includes the imports that wait in the queue. */
+    private static final int MAX_AT_ONCE = 16;
 
     /** A VM whose creation timed out may still appear. */
     public static final Duration GRACE = Duration.ofMinutes(1);
@@ -78,7 +81,24 @@ public final class Staging {
     }
 
     public Monitor monitor(Path directory) {
-        return new Monitor(settings, directory, freeSpace);
+        return new Monitor(directory, freeSpace);
+    }
+
+    /** Waits for the import's turn on this server, and then copies its disks. */
+    public void copy(ImportPlan plan, Path directory, Monitor monitor, StepNews news) throws IOException {
+        var first = plan.vms().getFirst().spec();
+        try (var _ =
+                bulk.enter(
+                        BulkQueue.Urgency.BACKGROUND,
+                        first.priority(),
+                        "the import of '%s'".formatted(first.name()),
+                        running -> {
+                            monitor.check();
+                            news.waitingFor(running);
+                        })) {
+            news.percent(0);
+            plan.copy(directory, monitor, news);
+        }
     }
 
     /** Reserves a directory, which does not exist yet. */
@@ -86,7 +106,7 @@ public final class Staging {
         if (active.size() >= MAX_AT_ONCE) {
             throw new ProblemException(
                     Problem.Code.CONFLICT,
-                    "Server %s is already running %d imports. Nothing was changed."
+                    "Server %s already has %d running or queued imports. Nothing was changed."
                             .formatted(settings.serverName(), MAX_AT_ONCE),
                     "Try again when one has finished.");
         }

@@ -1,19 +1,25 @@
 package dev.belay.qemu.disk;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.os.LongTool;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.Set;
-import java.util.regex.Pattern;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Looks at files that are to become images of the cluster: people have many kinds of them. One that
@@ -21,13 +27,8 @@ import java.util.regex.Pattern;
  * Blocks.
  */
 public final class ImageSource {
-    /** An image's last cluster need not be written to its end. */
-    private static final long SLACK = 64 * 1024;
-
     private static final Set<String> KNOWN = Set.of("raw", "qcow2");
-    private static final Pattern DATA =
-            Pattern.compile("\"length\": (\\d+),.*\"data\": true,.*\"offset\": (\\d+)");
-
+    
     private final QemuSettings settings;
     private final ImageEnd end;
 
@@ -42,21 +43,25 @@ public final class ImageSource {
      * @param format as qemu-img calls it
      * @param medium whether it is for CD drives: then it stays as it is
      * @param size of the disk, in bytes
-     * @param needed so many bytes its image will take, at most
-     * @param length so many bytes it has, in all of its files
+     * @param lengths of its files, by the offset on the disk at which each starts
      */
-    public record Source(
-            Path file, String format, boolean medium, long size, long needed, long length) {}
+    public record Source(Path file, String format, boolean medium, long size, NavigableMap<Long, Long> lengths) {
+        public long length() {
+            return lengths.values().stream().mapToLong(Long::longValue).sum();
+        }
+    }
 
     /** Fails with what is wrong with the file, and what to do. */
     public Source look(Path file) throws IOException {
         var content = ImageContent.of(file);
+        var descriptor = descriptor(file);
+        refuse(file, descriptor.flatMap(VmdkDescriptor::defect));
         var told =
                 switch (content) {
                     case ImageContent.Qcow2 _ -> info(file, "-f", "qcow2");
                     case ImageContent.Differencing _ ->
                             throw refusal(file, ImageContent.Differencing.WHY);
-                    case ImageContent.Other _ -> info(file, "-f", "raw");
+                    case ImageContent.Other _ -> info(file, "-f", descriptor.isPresent() ? "vmdk" : "raw");
                     // Its mark tells qemu-img what it is; no guest wrote that.
                     case ImageContent.Foreign _ -> info(file);
                 };
@@ -65,7 +70,7 @@ public final class ImageSource {
             throw refusal(
                     file, "is %s. On this server, run: %s. Then add the new file.", what, remedy);
         }
-        long length = refuseOtherFiles(file, told);
+        var lengths = refuseOtherFiles(file, told, descriptor.flatMap(VmdkDescriptor::parent).isPresent());
         var trouble = end.trouble(file, format);
         if (trouble.isPresent()) {
             throw refusal(file, "%s", trouble.get());
@@ -74,8 +79,20 @@ public final class ImageSource {
         if (size == 0) {
             throw refusal(file, "is empty.");
         }
-        boolean medium = format.equals("raw") && isMedium(file);
-        return new Source(file, format, medium, size, medium ? size : needed(file, format), length);
+        refuse(file, descriptor.flatMap(text -> text.sizeDefect(size)));
+        return new Source(file, format, format.equals("raw") && isMedium(file), size, lengths);
+    }
+
+    private static Optional<VmdkDescriptor> descriptor(Path file) throws IOException {
+        try (var in = Files.newInputStream(file)) {
+            return Optional.of(new VmdkDescriptor(in.readNBytes(VmdkDescriptor.MAX_BYTES))).filter(VmdkDescriptor::isVmdk);
+        }
+    }
+
+    private static void refuse(Path file, Optional<VmdkDescriptor.Defect> defect) {
+        if (defect.isPresent()) {
+            throw refusal(file, "%s %s", defect.get().cause(), defect.get().remedy());
+        }
     }
 
     private static boolean isMedium(Path file) throws IOException {
@@ -92,19 +109,20 @@ public final class ImageSource {
     }
 
     /**
-     * Returns how many bytes there are. A VMDK may have them in other files of its folder. A guest
+     * Returns the lengths of its files. A VMDK may have other files in its folder. A guest
      * with a raw disk there can write such a list of files, too, so none is taken that may be
      * another guest's disk.
      */
-    private static long refuseOtherFiles(Path file, JsonNode told) throws IOException {
-        if (told.has("backing-filename") || told.at("/format-specific/data").has("data-file")) {
+    private static NavigableMap<Long, Long> refuseOtherFiles(Path file, JsonNode told, boolean hasParent) throws IOException {
+        if (hasParent || told.has("backing-filename") || told.at("/format-specific/data").has("data-file")) {
             throw refusal(
                     file,
                     "depends on another file. Flatten it on a machine that has both files: qemu-img convert -O qcow2 %s <new file>. Then add the new file.",
                     Tool.word(file.toString()));
         }
         var extents = told.at("/format-specific/data/extents");
-        long length = extents.isEmpty() ? length(file) : 0;
+        var lengths = new TreeMap<>(Map.of(0L, length(file)));
+        long start = 0;
         for (var extent : extents) {
             var name = extent.path("filename").asText();
             var path = Path.of(name);
@@ -117,49 +135,56 @@ public final class ImageSource {
                         "depends on %s, which does not end in .vmdk and might be another VM's disk. Export the image again as a single file.",
                         name);
             }
-            length += length(path);
+            lengths.put(start, length(path));
+            start += extent.path("virtual-size").asLong();
         }
-        return length;
+        return lengths;
     }
 
     private static Path folder(Path file) throws IOException {
         return file.toRealPath().resolveSibling("");
     }
 
-    private long needed(Path file, String format) {
-        return run(file, List.of("measure", "--output=json", "-O", "qcow2", "-f", format))
+    /** Returns the most space that the image will take. Reads all of the source's tables. */
+    public long neededBytes(Source source, LongTool.Listener listener) throws IOException {
+        if (source.medium()) {
+            return source.size();
+        }
+        var measure = List.of("measure", "--output=json", "-O", "qcow2", "-f", source.format());
+        return run(source.file(), measure, LongTool.STALL_LIMIT, listener)
                 .path("required")
                 .asLong();
     }
 
-    private JsonNode info(Path file, String... format) {
+    private JsonNode info(Path file, String... format) throws IOException {
         var words = new ArrayList<>(List.of("info", "--output=json"));
         words.addAll(List.of(format));
-        return run(file, words);
+        return run(file, words, settings.patience(), _ -> {});
     }
 
-    private JsonNode run(Path file, List<String> words) {
+    private JsonNode run(Path file, List<String> words, Duration stallLimit, LongTool.Listener listener) throws IOException {
         var command = new ArrayList<>(List.of(settings.img().toString()));
         command.addAll(words);
         command.add(file.toString());
-        var said = Tool.run(settings.patience(), command);
+        var json = new CompletableFuture<JsonNode>();
+        var said =
+                LongTool.of(command)
+                        .withStallLimit(stallLimit)
+                        .withOutput(output -> json.complete(StoredJson.MAPPER.readTree(output)))
+                        .run(listener);
         if (QemuImg.isLocked(said)) {
             throw refusal(
                     file,
                     "is in use: another program has it open for writing. Stop that program or add a copy of the file.");
         }
-        try {
-            if (said.ok()) {
-                return StoredJson.MAPPER.readTree(said.output());
-            }
-        } catch (JsonProcessingException e) {
-            // What it said instead is told below.
+        if (said.ok()) {
+            return json.join();
         }
         if (said.output().contains("Operation not supported")
                 && file.toString().matches("(?i).*\\.a?vhdx")) {
             throw refusal(
                     file,
-                    "is a VHDX that QEMU cannot read, most likely a differencing one. %s",
+                    "is a VHDX that QEMU cannot read, most likely a differencing one or one with 4 KiB sectors. %s",
                     ImageContent.Differencing.REMEDY);
         }
         throw refusal(
@@ -170,40 +195,26 @@ public final class ImageSource {
      * Fails if an image of another format ends before its data does. QEMU would read zeros there.
      * Takes longer than {@link #look}.
      */
-    public void refuseCutOff(Source source) throws IOException {
+    public void refuseCutOff(Source source, LongTool.Listener listener) throws IOException {
         if (KNOWN.contains(source.format())) {
             return; // Their ends were looked at.
         }
-        var process =
-                new ProcessBuilder(
-                                settings.img().toString(),
-                                "map",
-                                "--output=json",
-                                "-f",
-                                source.format(),
-                                source.file().toString())
-                        .redirectError(ProcessBuilder.Redirect.DISCARD)
-                        .start();
-        long last = 0;
-        try (var lines = process.inputReader()) {
-            for (var line = lines.readLine(); line != null; line = lines.readLine()) {
-                var data = DATA.matcher(line);
-                if (data.find()) {
-                    last =
-                            Math.max(
-                                    last,
-                                    Long.parseLong(data.group(1)) + Long.parseLong(data.group(2)));
-                }
-            }
-        } finally {
-            process.destroyForcibly();
-        }
-        if (last - SLACK > source.length()) {
-            throw refusal(
-                    source.file(),
-                    "is truncated: its size is %d MiB but should be at least %d MiB. Download or copy it again.",
-                    source.length() / QemuImg.MIB,
-                    Math.ceilDiv(last, QemuImg.MIB));
+        var result =
+                BlockMap.read(
+                        settings,
+                        List.of("-f", source.format(), source.file().toString()),
+                        range -> {
+                            long missing = range.fileEnd() - source.lengths().headMap(range.start(), true).lastEntry().getValue();
+                            if (missing > BlockMap.slack(source.format())) {
+                                throw refusal(
+                                        source.file(),
+                                        "is truncated: at least %d bytes are missing. Download or copy it again.",
+                                        missing);
+                            }
+                        },
+                        listener);
+        if (!result.ok()) {
+            throw refusal(source.file(), "is damaged or truncated: %s. Download or copy it again.", result.complaint());
         }
     }
 

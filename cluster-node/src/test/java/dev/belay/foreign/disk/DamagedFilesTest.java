@@ -7,7 +7,6 @@ import dev.belay.foreign.Exports;
 import dev.belay.foreign.ForeignFiles;
 import dev.belay.foreign.ImportException;
 import dev.belay.foreign.VhdxWriter;
-import dev.belay.qemu.NoQemu;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -17,7 +16,6 @@ import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.zip.GZIPOutputStream;
@@ -35,7 +33,7 @@ class DamagedFilesTest {
     @TempDir Path dir;
 
     private Monitor monitor() {
-        return new Monitor(NoQemu.in(dir, Optional.empty()), dir, _ -> Long.MAX_VALUE);
+        return new Monitor(dir, _ -> Long.MAX_VALUE);
     }
 
     /** Each MiB has zeros, noise, or a few sectors of noise. */

@@ -1,0 +1,147 @@
+package dev.belay.qemu.disk;
+
+import dev.belay.input.Fields;
+import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.regex.Pattern;
+
+/**
+ * The text that describes a VMDK. QEMU ignores its encoding and sector size, and skips or repeats
+ * extents without an error, so its reading has to be checked.
+ */
+public final class VmdkDescriptor {
+    /** QEMU reads no more of a descriptor. */
+    public static final int MAX_BYTES = 1 << 20;
+
+    private static final int SECTOR = 512;
+    private static final Pattern EXTENT =
+            Pattern.compile("(RW|RDONLY|NOACCESS)\\s++(\\d{1,12})\\s++(\\w{1,20})");
+    private static final Set<String> TYPES = Set.of("FLAT", "SPARSE", "VMFS", "VMFSSPARSE", "SESPARSE");
+
+    private final boolean isEmbedded;
+    private final boolean isBareExtent;
+
+    /** Values have one character per byte. */
+    private final Map<String, String> settings = new HashMap<>();
+
+    private long sectors;
+    private Optional<String> unsupportedExtent = Optional.empty();
+    private boolean hasUtf8Names = true;
+
+    /** Parses the first {@link #MAX_BYTES} of a descriptor, or of a sparse file that embeds one. */
+    public VmdkDescriptor(byte[] head) {
+        var all = new String(head, StandardCharsets.ISO_8859_1);
+        isEmbedded = all.startsWith("KDMV");
+        int start = isEmbedded ? Math.min(SECTOR, all.length()) : 0;
+        int end = all.indexOf('\0', start);
+        all.substring(start, end < 0 ? all.length() : end).lines().map(String::strip).forEach(this::parse);
+        isBareExtent =
+                all.startsWith("COWD")
+                        || all.startsWith("\u00be\u00ba\u00fe\u00ca")
+                        || (isEmbedded && end == start);
+    }
+
+    private void parse(String line) {
+        var extent = EXTENT.matcher(line);
+        int equals = line.indexOf('=');
+        if (extent.lookingAt()) {
+            sectors += Long.parseLong(extent.group(2));
+            hasUtf8Names &= isUtf8(line);
+            if (!extent.group(1).equals("RW") || !TYPES.contains(extent.group(3))) {
+                unsupportedExtent = Optional.of(extent.group(1) + " " + extent.group(3));
+            }
+        } else if (equals > 0) {
+            settings.putIfAbsent(
+                    line.substring(0, equals).strip().toLowerCase(Locale.ROOT),
+                    line.substring(equals + 1).strip().replace("\"", ""));
+        }
+    }
+
+    private static String decoded(String bytes, Charset charset) {
+        return new String(bytes.getBytes(StandardCharsets.ISO_8859_1), charset);
+    }
+
+    private static boolean isUtf8(String bytes) {
+        return decoded(bytes, StandardCharsets.UTF_8).indexOf('\ufffd') < 0;
+    }
+
+    /** Returns whether the file is any part of a VMDK other than a flat extent. */
+    boolean isVmdk() {
+        return isEmbedded || isBareExtent || (sectors > 0 && settings.containsKey("createtype"));
+    }
+
+    private String get(String key) {
+        return settings.getOrDefault(key, "");
+    }
+
+    private String encoding() {
+        return get("encoding").matches("[A-Za-z][\\w-]{0,39}") ? get("encoding") : "UNKNOWN";
+    }
+
+    /** Returns the path that the parent disk had on the old host. */
+    public Optional<String> parent() {
+        var hint = get("parentfilenamehint");
+        var charset = isUtf8(hint) ? StandardCharsets.UTF_8 : Charset.forName(encoding(), StandardCharsets.UTF_8);
+        return Optional.of(decoded(hint, charset)).filter(name -> !name.isEmpty());
+    }
+
+    /**
+     * Why a VMDK cannot be used.
+     *
+     * @param cause follows the file's name
+     */
+    public record Defect(String cause, String remedy) {}
+
+    private static Optional<Defect> found(String cause, String remedy) {
+        return Optional.of(new Defect(cause, remedy));
+    }
+
+    /** Returns what is wrong regardless of how QEMU reads the file. */
+    public Optional<Defect> defect() {
+        if (isBareExtent) {
+            return found(
+                    "is only a part of a VMDK.",
+                    "Use the small descriptor file, whose name has no suffix such as -delta, -sesparse or -s001.");
+        }
+        var sectorSize = settings.getOrDefault("ddb.logicalsectorsize", "512");
+        if (!sectorSize.equals("512")) {
+            return found(
+                    "has logical sectors of %s bytes, but Belay's disks have 512.".formatted(Fields.shown(sectorSize)),
+                    "In the guest, copy the data to a new disk with 512-byte sectors.");
+        }
+        // An exported stream is always complete, whatever ID its exporter left in it.
+        if (parent().isEmpty()
+                && !get("parentcid").matches("(?i)f*|0*")
+                && !get("createtype").equals("streamOptimized")) {
+            return found(
+                    "is a snapshot, but does not name its parent.",
+                    "Restore its parentFileNameHint, or merge the snapshots in VMware.");
+        }
+        if (isEmbedded) {
+            return Optional.empty(); // Its only extent is the file itself.
+        }
+        if (!hasUtf8Names) {
+            return found(
+                    "names its files in the encoding %s, which QEMU cannot read.".formatted(encoding()),
+                    "Convert this descriptor with iconv -f %s -t UTF-8.".formatted(encoding()));
+        }
+        return unsupportedExtent.map(type ->
+                new Defect(
+                        "has an extent of type %s, which QEMU would leave out.".formatted(type),
+                        "Clone the disk with vmkfstools -i, and use the clone."));
+    }
+
+    /** Returns a defect if QEMU's size of the disk is not the sum of the extents. */
+    public Optional<Defect> sizeDefect(long qemuBytes) {
+        return isEmbedded || qemuBytes == sectors * SECTOR
+                ? Optional.empty()
+                : found(
+                        "lists extents of %d bytes in total, but QEMU reads %d.".formatted(sectors * SECTOR, qemuBytes),
+                        "Remove any blank line directly before an extent, and check that the extent files belong to this disk.");
+    }
+}
