@@ -3,11 +3,14 @@ package dev.belay.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.belay.bench.EsxiSnapshot;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
+import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -22,6 +25,28 @@ class ImportTest {
                     "import", options -> options.withSettings("belay.calm.cool-down = 1s"));
 
     private final Cluster cluster = new Cluster(LAB.lab());
+
+    @Test
+    void aChainOfEsxiSnapshotsGivesTheDiskThatQemuReads(@TempDir Path directory) throws Exception {
+        var random = new Random(1);
+        var base = new byte[24 << 20];
+        random.nextBytes(base);
+        Files.write(directory.resolve("base-flat.vmdk"), base);
+        EsxiSnapshot.base(directory, base.length);
+        EsxiSnapshot.VMFS_SPARSE.write(directory, "base", base.length, EsxiSnapshot.changes(random, base.length, 3000));
+        // More than 4096 grains use both parts of a grain's number.
+        var vmx = EsxiSnapshot.SE_SPARSE.write(directory, "vmfsSparse", base.length, EsxiSnapshot.changes(random, base.length, 4500));
+
+        Script.run("../../belay", "vm", "import", vmx.toString(), "--name", "esxi", "--lab", LAB.lab().name());
+
+        try {
+            var imported = cluster.vm("esxi").at("/disks/0/path").asText();
+            assertThat(Script.run(System.getenv("BELAY_QEMU_IMG"), "compare", directory.resolve("seSparse.vmdk").toString(), imported))
+                    .contains("identical");
+        } finally {
+            cluster.delete("esxi");
+        }
+    }
 
     @ParameterizedTest
     @ValueSource(

@@ -11,9 +11,9 @@ public record ByteCount(long done, long total) {
         return total <= 0 ? 0 : Math.clamp(100 * done / total, 0, 100);
     }
 
-    /** Returns a text such as "512.0 MiB of 20.0 GiB". */
+    /** Returns a text such as "512.0 MiB of 20.0 GiB". A total of 0 is unknown. */
     public String text() {
-        return text(done) + " of " + text(total);
+        return total == 0 ? text(done) : text(done) + " of " + text(total);
     }
 
     private static String text(long bytes) {

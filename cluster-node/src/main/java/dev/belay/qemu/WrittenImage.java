@@ -2,7 +2,7 @@ package dev.belay.qemu;
 
 import dev.belay.backup.Checksum;
 import dev.belay.os.DurableFile;
-import dev.belay.os.Sha256;
+import dev.belay.os.NativeDigest;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -35,7 +35,7 @@ record WrittenImage(long bytes, String sum) {
      */
     static WrittenImage copy(InputStream from, Path to, long expected, LongConsumer progress)
             throws IOException {
-        var sum = Sha256.digest();
+        var sum = NativeDigest.of("SHA-256");
         long bytes = 0;
         long forced = 0;
         try (var file =

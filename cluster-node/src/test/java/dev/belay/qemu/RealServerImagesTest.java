@@ -124,6 +124,25 @@ class RealServerImagesTest {
         assertThat(names()).isEmpty();
     }
 
+    @ParameterizedTest
+    @CsvSource({"ddb.logicalSectorSize=4096, 4096 bytes", "RW 8 ZERO, RW ZERO", "'', but QEMU reads"})
+    void aVmdkThatQemuWouldMisreadIsRefused(String line, String why) throws IOException {
+        var file = dir.resolve("disk.vmdk");
+        img("create", "-f", "vmdk", "-o", "subformat=monolithicFlat", file.toString(), "1M");
+        Files.writeString(file, Files.readString(file).replace("\nRW", "\n" + line + "\nRW"));
+
+        assertThat(failure(file)).contains(why);
+    }
+
+    @Test
+    void aTruncatedPartOfASplitVmdkIsRefused() throws IOException {
+        var file = dir.resolve("disk.vmdk");
+        img("create", "-f", "vmdk", "-o", "subformat=twoGbMaxExtentFlat", file.toString(), "2049M");
+        Files.write(dir.resolve("disk-f002.vmdk"), new byte[512]);
+
+        assertThat(failure(file)).contains("is truncated");
+    }
+
     @Test
     void nothingIsLeftOfAnImageThatTheClusterDoesNotTake() throws IOException {
         var line = begin(convert("raw"), _ -> Optional.of("there are too many"));

@@ -3,7 +3,7 @@ package dev.belay.feature.image;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.os.Directories;
-import dev.belay.os.Sha256;
+import dev.belay.os.NativeDigest;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.channels.Channels;
@@ -89,7 +89,7 @@ public final class ImageTransfer {
         // The image is then made from this file, next to it.
         requireRoom(2 * Math.clamp(length, 0, Long.MAX_VALUE / 4));
         long received = 0;
-        var digest = Sha256.digest();
+        var digest = NativeDigest.of("SHA-256");
         var buffer = new byte[BUFFER];
         try (var out =
                 FileChannel.open(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {

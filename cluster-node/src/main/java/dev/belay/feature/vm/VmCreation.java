@@ -132,7 +132,7 @@ record VmCreation(
     CompletionStage<List<Plan>> planAll(List<VmSpec> wished) {
         refuseTooMany(wished);
         var specs = new SpecBody.Specs(wished, wished.size() > 1);
-        return all(wished, spec -> naming(spec, specs, () -> plan(spec, wished, false)));
+        return SerialChecks.all(wished, spec -> naming(spec, specs, () -> plan(spec, wished, false)));
     }
 
     CompletionStage<List<VmView>> createStopped(List<VmSpec> wished) {

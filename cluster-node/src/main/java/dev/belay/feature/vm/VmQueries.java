@@ -1,10 +1,9 @@
 package dev.belay.feature.vm;
 
-import java.util.Set;
-import dev.belay.decision.cluster.Transfer;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
 import dev.belay.decision.cluster.Outlook;
+import dev.belay.decision.cluster.Transfer;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -27,6 +26,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
@@ -43,7 +43,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
 
     private static final Duration CONSOLE_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(8);
-    private static final Fitness SILENT =
+    static final Fitness SILENT =
             new Fitness(
                     List.of("no response within %d s".formatted(ServerQueries.TIMEOUT.toSeconds())),
                     List.of(),

@@ -192,12 +192,16 @@ public final class ImageSource {
     }
 
     /**
-     * Fails if an image of another format ends before its data does. QEMU would read zeros there.
+     * Fails if an image ends before its data does. QEMU would read zeros there.
      * Takes longer than {@link #look}.
      */
     public void refuseCutOff(Source source, LongTool.Listener listener) throws IOException {
         if (KNOWN.contains(source.format())) {
-            return; // Their ends were looked at.
+            var trouble = end.troubleWithoutLimit(source.file(), source.format());
+            if (trouble.isPresent()) {
+                throw refusal(source.file(), "%s", trouble.get());
+            }
+            return;
         }
         var result =
                 BlockMap.read(

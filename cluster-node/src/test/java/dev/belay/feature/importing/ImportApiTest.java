@@ -1,10 +1,12 @@
 package dev.belay.feature.importing;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.belay.foreign.Exports;
 import dev.belay.foreign.disk.Staging;
 import dev.belay.http.TestNode;
+import dev.belay.os.Tool;
 import dev.belay.qemu.QemuLab;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.ImportedDisks;
@@ -14,11 +16,15 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.apache.commons.codec.digest.DigestUtils;
@@ -30,6 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Real files and a real qemu-img, behind the real API and a fake cluster. */
 @Tag("guests")
@@ -176,6 +183,169 @@ class ImportApiTest {
         Files.writeString(conf, "virtio1: other:vm-100-disk-0\n", StandardOpenOption.APPEND);
 
         assertRefused(conf, "both resolve to", "--disk");
+    }
+
+    private String importing(Path path, String disk, String file) {
+        var more = ", \"networks\": [\"br0\"], \"disks\": [\"%s=%s\"]";
+        return send("", path, more.formatted(disk, exports.directory().resolve(file))).raw().body();
+    }
+
+    private void shell(String script) {
+        var command = "cd " + exports.directory() + "; img=$BELAY_QEMU_IMG; " + script;
+        var result = Tool.run(Duration.ofMinutes(1), List.of("sh", "-ec", command));
+        assertThat(result.ok()).as(result.output()).isTrue();
+    }
+
+    private void assertImported(String answer) throws IOException {
+        assertThat(answer).contains("\"done\":true", "\"totalBytes\"");
+        assertThat(Files.mismatch(staged().getFirst(), exports.disk())).isEqualTo(-1);
+    }
+
+    @Test
+    void aRenamedDescriptorThatNamesAnotherDisksDataIsRefused() throws IOException {
+        var vmx = exports.write(Exports.Format.VMX);
+        shell("cp base.vmdk b.vmdk; printf 'sata0:0.present=true\\nsata0:0.fileName=b.vmdk' >>vm.vmx");
+
+        assertRefused(vmx, "both resolve to", "base-flat.vmdk");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "VMX, scsi0:0, base-flat.vmdk, base-000001.vmdk",
+        "HYPER_V, ide0:0, Virtual Hard Disks/c.vhdx, c_1.avhdx",
+        "LIBVIRT, vda, base.qcow2, top.qcow2"
+    })
+    void theBaseOfASnapshotIsNotTakenForTheDisk(Exports.Format format, String disk, String base, String top)
+            throws IOException {
+        assertThat(importing(exports.write(format), disk, base)).contains(top + " would be left out");
+        assertThat(staged()).isEmpty();
+    }
+
+    @Test
+    void aReplacementForAMissingSnapshotGetsAWarning() throws IOException {
+        var vmx = exports.write(Exports.Format.VMX);
+        shell("rm base-000001.vmdk");
+
+        assertThat(importing(vmx, "scsi0:0", "base.vmdk")).contains("\"done\":true", "snapshot 'base-000001.vmdk'");
+    }
+
+    @Test
+    void aContainerIsNotTakenForARawDisk() throws IOException {
+        var xml = Files.write(exports.write(Exports.Format.LIBVIRT), exports.files("/dev/vg/a").libvirt());
+        shell("cp base.qcow2 a; echo data | gzip >a.gz");
+
+        assertRefused(xml, "a qcow2 image");
+        assertThat(importing(xml, "vda", "a.gz")).contains("compressed", "gunzip");
+        assertImported(importing(xml, "vda", "base.qcow2"));
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '`',
+            textBlock =
+                    """
+                    sed -i '/^RW/a ddb.logicalSectorSize = "4096"' base.vmdk | sectors of 4096 bytes
+                    sed -i 's/^RW/\\nRW/' base.vmdk | but QEMU reads 25165824
+                    sed -i '/^RW/a RW 2048 ZERO' base.vmdk | type RW ZERO
+                    sed -i 's/^CID=.*/CID=1/' base.vmdk | is not the parent
+                    sed -i 's/^parentCID=.*/parentCID=12/' base.vmdk | does not name its parent
+                    $img convert -O vmdk ../disk base-000001.vmdk; truncate -s -512 base-000001.vmdk | is truncated
+                    printf 'VMA\\0' >vm.vmx | Restore it in Proxmox
+                    """)
+    void aSourceThatWouldBeMisreadIsRefused(String edit, String cause) throws IOException {
+        var vmx = exports.write(Exports.Format.VMX);
+        shell(edit);
+
+        assertRefused(vmx, cause);
+    }
+
+    private Path repacked(String script) throws IOException {
+        var ova = exports.write(Exports.Format.OVA);
+        shell("mkdir x; cd x; tar xf ../vm.ova; pack='tar -cf ../vm.ova'; " + script);
+        return ova;
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "$pack -C .. ./x",
+                "echo x >._vm.ovf; echo x >._vm.mf; $pack ._* *",
+                "rm vm.mf; mv disk.vmdk 'a+ b.vmdk'; sed -i s/disk.vmdk/a+%20b.vmdk/ vm.ovf; $pack *",
+                "mv disk.vmdk disk.vmdk.000000000; $pack *",
+                "split -b 3M -d -a 9 disk.vmdk disk.vmdk.; rm disk.vmdk; $pack *",
+                "$img convert -O vmdk -S 0 ../../disk disk.vmdk; fallocate -d disk.vmdk; sha1sum --tag disk.vmdk >vm.mf; $pack --sparse *"
+            })
+    void aRepackedOvaGivesTheSameDisk(String script) throws IOException {
+        assertImported(importing(repacked(script)));
+    }
+
+    @Test
+    void aRepackedXvaGivesTheSameDisk() throws IOException {
+        var xva = exports.xva(out -> out, ".xxhash");
+        shell("tar xf vm.xva; tar --sort=name -cf vm.xva ./ova.xml ./Ref*");
+
+        assertImported(importing(xva));
+    }
+
+    @Test
+    void aManifestCountsUnderAnyName() throws IOException {
+        var ova = repacked("mv vm.mf disk1.mf; truncate -s +512 disk.vmdk; $pack -C .. x");
+
+        assertRefused(ova, "disk.vmdk does not match");
+        assertRefused(ova.resolveSibling("x"), "disk.vmdk does not match");
+    }
+
+    @Test
+    void aDiskOfAnotherSizeGetsAWarning() throws IOException {
+        var ova =
+                repacked("rm vm.mf; $img create -f vmdk disk.vmdk 2M; sed -i 's/<File /&size=\"77\" /' vm.ovf; $pack *");
+
+        assertThat(importing(ova)).contains("\"done\":true", "2 MiB, but the description says 12 MiB", "says 77");
+    }
+
+    @Test
+    void aPartitionTableForLargeSectorsGetsAWarning() throws IOException {
+        try (var raw = new RandomAccessFile(exports.disk().toFile(), "rw")) {
+            raw.seek(4096);
+            raw.writeBytes("EFI PART");
+        }
+
+        assertThat(importing(exports.write(Exports.Format.XVA))).contains("partitioned for 4 KiB");
+    }
+
+    @Test
+    void anImportWaitsForOtherBulkWork() throws IOException {
+        var conf = exports.write(Exports.Format.PROXMOX);
+        CompletableFuture<String> answer;
+        try (var _ = staging.bulk().enter(BulkQueue.Urgency.RESYNC, 0, "resync a", _ -> {});
+                var _ = staging.bulk().enter(BulkQueue.Urgency.RESYNC, 0, "resync b", _ -> {})) {
+            answer = CompletableFuture.supplyAsync(() -> importing(conf));
+            await().until(() -> node.get("/api/v1/tasks").raw().body().contains("resync a and resync b"));
+            assertThat(staged()).isEmpty();
+        }
+
+        assertImported(answer.join());
+    }
+
+    @Test
+    void serversThatAnswerLateAfterTheCopyAreAskedAgain() throws IOException {
+        var lateAnswers = new AtomicInteger();
+        node.admin.obstacles =
+                new HashMap<>(node.admin.obstacles) {
+                    @Override
+                    public List<String> get(Object server) {
+                        return lateAnswers.getAndDecrement() > 0 ? List.of("no response within 3 s") : List.of();
+                    }
+                };
+        // Only the copy asks for the free space.
+        freeSpace =
+                _ -> {
+                    lateAnswers.set(6);
+                    return Long.MAX_VALUE;
+                };
+
+        assertImported(importing(exports.write(Exports.Format.PROXMOX)));
     }
 
     @Test

@@ -13,11 +13,13 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.locks.LockSupport;
 import java.util.zip.GZIPOutputStream;
 import org.apache.commons.compress.compressors.zstandard.ZstdCompressorOutputStream;
 import org.junit.jupiter.api.Test;
@@ -170,6 +172,16 @@ class DamagedFilesTest {
                 assertThat(e).hasMessageContaining("truncated or damaged");
             }
         }
+    }
+
+    @Test
+    void aCopyThatStallsIsAborted() {
+        assertThatThrownBy(() -> monitor().supervise(Duration.ZERO, () -> {
+                    while (!Thread.interrupted()) {
+                        LockSupport.park();
+                    }
+                }))
+                .hasMessageContaining("no progress");
     }
 
     @Test

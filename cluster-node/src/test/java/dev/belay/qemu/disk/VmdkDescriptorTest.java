@@ -1,0 +1,41 @@
+package dev.belay.qemu.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.charset.StandardCharsets;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class VmdkDescriptorTest {
+    private static final String TEXT =
+            """
+            encoding="windows-1252"
+            parentCID=12
+            parentFileNameHint="Büro.vmdk"
+            RW 8 SPARSE "Büro-s001.vmdk"
+            RW 2 SPARSE "Büro-s002.vmdk"
+            """;
+
+    @Test
+    void aLegacyEncodingIsNamedUntilTheFileIsConverted() {
+        var legacy = new VmdkDescriptor(TEXT.getBytes(StandardCharsets.ISO_8859_1));
+        var converted = new VmdkDescriptor(TEXT.getBytes(StandardCharsets.UTF_8));
+
+        assertThat(legacy.defect().orElseThrow().remedy()).contains("iconv -f windows-1252");
+        assertThat(converted.defect()).isEmpty();
+        assertThat(converted.parent()).contains("Büro.vmdk").isEqualTo(legacy.parent());
+    }
+
+    @Test
+    void aDamagedDescriptorNeverCrashesOrPassesForALargerDisk() {
+        var random = new Random(1);
+        for (int round = 0; round < 300; round++) {
+            var bytes = TEXT.getBytes(StandardCharsets.ISO_8859_1);
+            bytes[random.nextInt(bytes.length)] = (byte) random.nextInt(256);
+            var descriptor = new VmdkDescriptor(bytes);
+
+            assertThat(descriptor.defect().toString()).doesNotContainPattern("\\p{Cntrl}");
+            assertThat(descriptor.sizeDefect(20 * 512)).isPresent();
+        }
+    }
+}

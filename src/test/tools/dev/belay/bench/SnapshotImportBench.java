@@ -1,0 +1,40 @@
+package dev.belay.bench;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+
+/** Compares the import of a disk that has an ESXi snapshot with that of its base alone. */
+final class SnapshotImportBench {
+    private static final int CHANGED_PERCENT = 5;
+
+    /** Imports a VM, removes it again, and returns how long the import took. */
+    interface Importer {
+        double seconds(Path description, String name) throws IOException;
+    }
+
+    private SnapshotImportBench() {}
+
+    /** Returns a table of the results. The directory must contain {@code base-flat.vmdk}. */
+    static String run(Path directory, int runs, Importer importer) throws IOException {
+        long size = Files.size(directory.resolve("base-flat.vmdk"));
+        var base = EsxiSnapshot.base(directory, size);
+        var changes = EsxiSnapshot.changes(new Random(1), size, size / EsxiSnapshot.BLOCK * CHANGED_PERCENT / 100);
+        // A node's first import also loads its classes, which would flatter the ratio.
+        importer.seconds(base, "warm-up");
+        var rows = new ArrayList<List<String>>();
+        for (var format : EsxiSnapshot.values()) {
+            var snapshot = format.write(directory, "base", size, changes);
+            for (int run = 1; run <= runs; run++) {
+                System.err.printf("%s: run %d of %d%n", format.type(), run, runs);
+                double alone = importer.seconds(base, "base" + rows.size());
+                double both = importer.seconds(snapshot, "snapshot" + rows.size());
+                rows.add(List.of(format.type(), Columns.number(alone), Columns.number(both), Columns.number(both / alone)));
+            }
+        }
+        return Columns.text(1, List.of("snapshot", "base s", "with snapshot s", "ratio (target 2)"), rows);
+    }
+}
