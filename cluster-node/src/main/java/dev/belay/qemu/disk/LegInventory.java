@@ -1,5 +1,6 @@
 package dev.belay.qemu.disk;
 
+import java.nio.channels.FileChannel;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.VmName;
@@ -139,11 +140,30 @@ public final class LegInventory {
         for (var overlay : LegPaths.overlays(folder, file.disk())) {
             Files.deleteIfExists(overlay);
         }
-        Files.delete(leg);
+        deleteWithoutWaiting(leg);
         log.warn("{} was removed at an operator's request", leg);
         if (LegPaths.legs(folder).isEmpty()) {
             LegPaths.removeNotes(folder);
         }
         DurableFile.force(paths.root());
+    }
+
+    /** Freeing millions of extents takes minutes, and happens when the file is last closed. */
+    private static void deleteWithoutWaiting(Path file) throws IOException {
+        var open = FileChannel.open(file);
+        try {
+            Files.delete(file);
+        } finally {
+            Thread.ofPlatform()
+                    .daemon()
+                    .name("free " + file.getFileName())
+                    .start(() -> {
+                        try {
+                            open.close();
+                        } catch (IOException e) {
+                            log.warn("Could not free the space of {}", file, e);
+                        }
+                    });
+        }
     }
 }
