@@ -1,5 +1,6 @@
 package dev.belay.http;
 
+import dev.belay.decision.cluster.Transfer;
 import static dev.belay.http.ProblemAssert.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -222,6 +223,11 @@ class HttpApiTest {
         vm = node.get("/api/v1/vms/web").body();
         assertThat(vm.at("/progress/secondsLeft").asInt()).isEqualTo(230);
         assertThat(vm.path("explanation").asText()).contains(" 0%", "4 minutes", "protected");
+
+        node.admin.vmTransfers = Map.of(WEB, Transfer.of(20L << 30, 8L << 40));
+        vm = node.get("/api/v1/vms").body().path(0);
+        assertThat(vm.at("/transfer/totalBytes").asLong()).isEqualTo(8L << 40);
+        assertThat(vm.path("explanation").asText()).contains("20.0 GiB of 8192.0 GiB");
     }
 
     @ParameterizedTest
