@@ -43,7 +43,7 @@ public final class BulkQueue {
     /**
      * Blocks until the job may run. The caller closes the slot when the job ends.
      *
-     * @param name names the job to those that wait for it, such as "the backup of 'web'"
+     * @param name the kind of job, such as "backups". Users who may not see its VM are shown this
      * @param whileWaiting gets the names of the running jobs several times a second, and throws to
      *     leave the queue
      * @throws CancellationException if the thread is interrupted
@@ -99,12 +99,12 @@ public final class BulkQueue {
             return running.contains(slot);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new CancellationException(slot.name + " was canceled while it was queued");
+            throw new CancellationException("The job was canceled while it was queued");
         }
     }
 
     private synchronized String runningNames() {
-        return String.join(" and ", running.stream().map(slot -> slot.name).toList());
+        return String.join(" and ", running.stream().map(slot -> slot.name).distinct().toList());
     }
 
     /** One job's permission to run. Closing it twice is harmless. */

@@ -23,21 +23,21 @@ public final class SyncTicket implements AutoCloseable {
     private final String name;
     private Optional<BulkQueue.Slot> slot = Optional.empty();
 
-    private SyncTicket(BulkQueue queue, Urgency urgency, String job, VmSpec vm) {
+    private SyncTicket(BulkQueue queue, Urgency urgency, String name, VmSpec vm) {
         this.queue = queue;
         this.urgency = urgency;
         this.priority = vm.priority();
-        this.name = "the %s of '%s'".formatted(job, vm.name());
+        this.name = name;
     }
 
     public static SyncTicket of(BulkQueue queue, VmSpec vm, PairPurpose purpose) {
         return purpose == PairPurpose.MIGRATION
-                ? new SyncTicket(queue, Urgency.MIGRATION, "migration", vm)
-                : new SyncTicket(queue, Urgency.RESYNC, "sync", vm);
+                ? new SyncTicket(queue, Urgency.MIGRATION, "migrations", vm)
+                : new SyncTicket(queue, Urgency.RESYNC, "syncs", vm);
     }
 
     static SyncTicket forVerification(BulkQueue queue, VmSpec vm) {
-        return new SyncTicket(queue, Urgency.BACKGROUND, "verification", vm);
+        return new SyncTicket(queue, Urgency.BACKGROUND, "verifications", vm);
     }
 
     /** Blocks like {@link BulkQueue#enter}. Call it at most once. */
