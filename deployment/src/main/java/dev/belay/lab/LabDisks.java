@@ -4,7 +4,9 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
+import java.util.stream.Collectors;
 
 /**
  * The disks that a lab's servers have for their VMs: one {@link CachedDrive} each.
@@ -92,6 +94,18 @@ record LabDisks(Path lab) {
             Shell.run("mount", "--make-private", folder);
             Shell.run("mount", "--make-shared", folder);
         }
+    }
+
+    /**
+     * Returns a shell script that hides the other servers' disks in a node's mount namespace. Each
+     * gets an empty file system on top, and Linux keeps that on top when the disk is mounted later.
+     */
+    String hideFrom(String node, List<String> servers) {
+        return servers.stream()
+                .filter(server -> !server.equals(node) && Files.isDirectory(all()))
+                .map(server -> folder(server).toString().replace("'", "'\\''"))
+                .map("mkdir -p '%1$s'; mount -t tmpfs -o ro hidden '%1$s'\n"::formatted)
+                .collect(Collectors.joining());
     }
 
     private static boolean isMounted(Path folder) {

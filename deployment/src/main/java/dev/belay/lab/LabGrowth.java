@@ -67,6 +67,7 @@ record LabGrowth(LabHandle lab) {
                 new LabNetwork(state).plug(node);
                 if (role == Role.SERVER) {
                     lab.disks().plug(name).ifPresent(lab.progress()::say);
+                    lab.nodes().forEach(other -> hideDisk(name, other));
                 }
                 lab.files(name).boot(state, node);
                 var ticket =
@@ -183,5 +184,13 @@ record LabGrowth(LabHandle lab) {
     private void forget(LabState.Node node) {
         new LabNetwork(lab.state()).unplug(node);
         lab.store().update(lab.name(), current -> current.without(node.name()));
+    }
+
+    private void hideDisk(String server, String node) {
+        var script = lab.disks().hideFrom(node, List.of(server));
+        if (!script.isEmpty() && lab.supervised(node)) {
+            var pid = Long.toString(lab.files(node).supervisor().orElseThrow());
+            Shell.run("nsenter", "--mount", "--target", pid, "sh", "-ec", script);
+        }
     }
 }

@@ -1,5 +1,6 @@
 package dev.belay.lab;
 
+import dev.belay.lab.LabPlan.Role;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
@@ -299,6 +300,9 @@ record NodeFiles(Path folder) {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+        var hideDisks =
+                new LabDisks(Objects.requireNonNull(folder.getParent()))
+                        .hideFrom(node.name(), lab.nodes().stream().filter(other -> other.role() == Role.SERVER).map(other -> other.name()).toList());
         var command =
                 new ArrayList<>(
                         List.of(
@@ -306,6 +310,9 @@ record NodeFiles(Path folder) {
                                 "netns",
                                 "exec",
                                 LabPlan.namespace(lab.name(), node.name()),
+                                "bash",
+                                "-ec",
+                                hideDisks + "exec bash \"$@\"",
                                 "bash",
                                 folder.resolve(SUPERVISOR).toString(),
                                 folder.toString()));

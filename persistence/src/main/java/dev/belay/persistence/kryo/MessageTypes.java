@@ -26,7 +26,7 @@ import dev.belay.server.ServerNode;
 import dev.belay.vm.VmEntity;
 
 /**
- * What the actors of different nodes say to each other: ids 500 to 799. Ids 503, 504, 539, 574, 600
+ * What the actors of different nodes say to each other: ids 500 to 799 and 850 to 999. Ids 503, 504, 539, 574, 600
  * and 610 are retired, and are not given again.
  */
 public final class MessageTypes implements KryoTypes {
