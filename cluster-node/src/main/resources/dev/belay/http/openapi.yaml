@@ -1758,6 +1758,7 @@ components:
         domain: {type: string, maxLength: 255, description: The VM's name in libvirt}
         name: {type: string, description: Its name in Belay. Defaults to the libvirt name in lower case}
         mirror: {type: boolean, description: Copy the disks and replicate them. Otherwise they must be on shared storage}
+        disks: {type: string, description: 'For a VM that was adopted and deleted before: kept or an epoch such as e7 continues with the disks in Belay, and original uses the files in libvirt'}
     AdoptionStep:
       type: object
       required: [done]

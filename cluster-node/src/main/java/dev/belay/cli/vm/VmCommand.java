@@ -415,6 +415,8 @@ public final class VmCommand extends ApiCommand {
                         .println(
                                 mirrored.get().body().path("epoch").asLong() == 0
                                         ? "The VM never started, so any disks that were imported for it are removed."
+                                        : mirrored.get().body().hasNonNull("adopted")
+                                        ? "The VM's mirrored disks were kept; their original files are outdated. To get it back, see 'Undo a deletion' in docs/libvirt.md."
                                         : "The VM's mirrored disks were kept. To reuse them: belay vm create -f <file> --with-old-disks. To list or remove them: belay vm disks %s."
                                                 .formatted(name));
             }

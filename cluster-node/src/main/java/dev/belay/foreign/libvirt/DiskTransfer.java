@@ -107,7 +107,7 @@ record DiskTransfer(Job job) {
     /** Copies the mirrored disks, and returns the VM that starts from those copies. */
     VmSpec copyIn(VmSpec spec, Path directory) throws IOException {
         var disks = new ArrayList<>(spec.disks());
-        queued("adoption", spec, () -> {
+        queued(spec, () -> {
             // Other jobs may have used the space meanwhile.
             requireSpace(disks, job.staging().settings().disksDir());
             for (int k : spec.mirroredDisks()) {
@@ -154,13 +154,12 @@ record DiskTransfer(Job job) {
     }
 
     /** Copies once the server's queue allows it. UEFI variables and a TPM are too small to wait. */
-    void queued(String activity, VmSpec spec, Waiting.Step copying) throws IOException {
+    void queued(VmSpec spec, Waiting.Step copying) throws IOException {
         if (!mirrorsGuestDisks(spec)) {
             copying.take();
             return;
         }
-        var name = "the %s of '%s'".formatted(activity, spec.name());
-        try (var _ = job.staging().bulk().enter(BulkQueue.Urgency.BACKGROUND, spec.priority(), name, job.progress()::waitingFor)) {
+        try (var _ = job.staging().bulk().enter(BulkQueue.Urgency.BACKGROUND, spec.priority(), "disk copies", job.progress()::waitingFor)) {
             copying.take();
         }
     }

@@ -43,7 +43,7 @@ public record Release(Job job, Vm vm) {
             String xml;
             Path saved;
             try {
-                new DiskTransfer(job).queued("release", newest, () -> copyOut(newest, written));
+                new DiskTransfer(job).queued(newest, () -> copyOut(newest, written));
                 xml = definition.withFiles(written);
                 saved = domain.save("released", xml);
                 requireUnchanged();

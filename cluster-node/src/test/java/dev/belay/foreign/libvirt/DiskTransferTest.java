@@ -38,9 +38,9 @@ class DiskTransferTest {
                         "adopt",
                         started -> new DiskTransfer(new Job(null, null, null, null, staging, started)).copyIn(spec, copies));
 
-        try (var _ = queue.enter(BulkQueue.Urgency.RESYNC, 0, "the resync of 'a'", _ -> {});
-                var _ = queue.enter(BulkQueue.Urgency.RESYNC, 0, "the resync of 'b'", _ -> {})) {
-            assertThat(progress.read()).asString(StandardCharsets.UTF_8).contains("waitingFor", "the resync of 'a'");
+        try (var _ = queue.enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
+                var _ = queue.enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {})) {
+            assertThat(progress.read()).asString(StandardCharsets.UTF_8).contains("waitingFor", "resyncs");
             assertThat(copies).doesNotExist();
         }
 
