@@ -53,10 +53,14 @@ record ResyncHeap(int vms, int idleMib, int peakMib, double seconds) {
             jcmd(lab, server, "VM.log", "what=gc", "output=" + log(lab, server, count));
             jcmd(lab, server, "GC.run");
         }
+        long earlier = comparisons(lab);
         long began = System.nanoTime();
         lab.post("/api/v1/servers/%s/activate".formatted(mirror));
         vms.awaitProtected(count);
         double seconds = (System.nanoTime() - began) / 1e9;
+        if (comparisons(lab) - earlier < count) {
+            throw new LabException("some disks were copied without a comparison");
+        }
         int idle = 0;
         int peak = 0;
         for (var server : lab.servers()) {
@@ -70,6 +74,12 @@ record ResyncHeap(int vms, int idleMib, int peakMib, double seconds) {
             }
         }
         return new ResyncHeap(count, idle, peak, seconds);
+    }
+
+    private static long comparisons(Lab lab) throws IOException {
+        try (var lines = Files.lines(lab.log(lab.servers().getFirst()))) {
+            return lines.filter(line -> line.contains("has compared its disks")).count();
+        }
     }
 
     /** A copy of unknown age has to be compared. */

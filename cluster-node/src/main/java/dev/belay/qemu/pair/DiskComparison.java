@@ -75,6 +75,7 @@ final class DiskComparison {
             // Copying what differs is the other half.
             sums.differences(told, 50, checkAborted)
                     .forEach((k, chunks) -> mark(k, leg(k), chunks, checkAborted));
+            log.info("{} has compared its disks with those on {}", manifest.right(), at.host());
             return true;
         } catch (IOException | RuntimeException e) {
             checkAborted.run();
