@@ -17,6 +17,7 @@ import picocli.CommandLine.Spec;
             CostBench.class,
             DiskBench.class,
             ImportBench.class,
+            RestoreBench.class,
             ScaleBench.class,
             WorkloadBench.class
         })

@@ -134,14 +134,14 @@ final class ImportBench implements Callable<Integer> {
         }
     }
 
-    private static double seconds(Runnable work) {
+    static double seconds(Runnable work) {
         Tool.run(LIMIT, List.of("sync"));
         long begun = System.nanoTime();
         work.run();
         return (System.nanoTime() - begun) / 1e9;
     }
 
-    private static void img(String... words) {
+    static void img(String... words) {
         var result =
                 Tool.run(
                         LIMIT,
