@@ -424,6 +424,8 @@ final class Machine {
                     works.add(new Work.Borrow(right, holder));
             // What a guest reads the explorer does not model, nor what a checkpoint is good for.
             case ReplicaCommand.PutIn _ -> {}
+            case ReplicaCommand.CheckJob(var job) -> send(world, vm, new VmInput.DiskJobOver(job));
+            case ReplicaCommand.CancelCopy _ -> {} // Any start may fail in this model.
             case ReplicaCommand.Grow(var right, var disks) ->
                     send(world, vm, new VmInput.DisksGrown(right, disks));
             case ReplicaCommand.PassCheckpoint(var right, var second, var asked) ->

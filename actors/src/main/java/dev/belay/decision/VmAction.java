@@ -50,6 +50,14 @@ public sealed interface VmAction {
     /** Is its guest still in trouble? TroubleSeen answers. */
     record AskTrouble(RunRight right) implements Question {}
 
+    /** Asks whether a job still runs. DiskJobOver answers if it does not. */
+    record CheckDiskJob(DiskJob job) implements Order {
+        @Override
+        public RunRight right() {
+            return job.copy();
+        }
+    }
+
     /**
      * Does this replica still run? As the journal says, it is in lockstep with its partner: from
      * here on it may live by that one's word, too (safety.md 14).

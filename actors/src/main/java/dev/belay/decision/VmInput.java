@@ -243,6 +243,12 @@ public sealed interface VmInput {
     /** The second one of this epoch was asked long ago whether it is in lockstep. */
     record RaiseOverdue(Epoch secondary) implements VmInput {}
 
+    /** Makes planned changes wait for a job that has just begun. */
+    record HoldDisks(DiskJob job) implements Request {}
+
+    /** Nothing has to wait for this job any longer. */
+    record DiskJobOver(DiskJob job) implements VmInput {}
+
     /** This replica has run long enough to forget earlier failures. */
     record Settled(Epoch epoch) implements VmInput {}
 

@@ -147,6 +147,12 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                     raise(right, secondary, at);
             case ReplicaCommand.GoSolo(var right, var loser) -> goSolo(right, loser);
             case ReplicaCommand.Borrow(var right, var holder) -> borrow(right, holder);
+            case ReplicaCommand.CheckJob(var job) -> {
+                if (!replicas.isRunning(job)) {
+                    entity.accept(new VmInput.DiskJobOver(job));
+                }
+            }
+            case ReplicaCommand.CancelCopy(var right) -> replicas.cancelCopy(right);
             case ReplicaCommand.PutIn(var right, var drives) -> replicas.putIn(right, drives);
             case ReplicaCommand.Grow(var right, var disks) ->
                     replicas.grow(right, disks)

@@ -1,5 +1,6 @@
 package dev.belay.replica;
 
+import dev.belay.decision.DiskJob;
 import dev.belay.decision.Past;
 import dev.belay.model.CdromSpec;
 import dev.belay.model.DiskSpec;
@@ -107,4 +108,10 @@ public interface Replicas {
      * possible now; {@link #trouble} tells why.
      */
     CompletionStage<Void> grow(RunRight replica, List<DiskSpec> disks);
+
+    /** Whether a job of this kind is reading that VM's disks here. Returns at once. */
+    boolean isRunning(DiskJob job);
+
+    /** Makes a start fail if it copies or merges a disk, or is queued for that. Returns at once. */
+    void cancelCopy(RunRight right);
 }

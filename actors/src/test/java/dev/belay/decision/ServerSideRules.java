@@ -96,6 +96,10 @@ public final class ServerSideRules {
                 }
                 case ReplicaCommand.PutIn(var right, _) ->
                         assertThat(mayRun(before)).as(where).contains(right);
+                case ReplicaCommand.CheckJob(var job) ->
+                        assertThat(order(input)).as(where).isEqualTo(new VmAction.CheckDiskJob(job));
+                case ReplicaCommand.CancelCopy _ ->
+                        assertThat(order(input)).as(where).isInstanceOf(VmAction.StopReplica.class);
                 case ReplicaCommand.Grow(var right, _) ->
                         assertThat(mayRun(before)).as(where).contains(right);
                 case ReplicaCommand.PassCheckpoint(var right, var secondary, var asked) ->

@@ -61,7 +61,7 @@ public final class Answers {
         return progress(lines.listening());
     }
 
-    static HttpResponse progress(Source<ByteString, ?> lines) {
+    public static HttpResponse progress(Source<ByteString, ?> lines) {
         return HttpResponse.create().withEntity(HttpEntities.createChunked(LINES, lines));
     }
 }

@@ -1,10 +1,11 @@
 package dev.belay.node;
 
-import java.util.function.BooleanSupplier;
 import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.LastVote;
+import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.words.Departure;
 import dev.belay.entity.Reply;
 import dev.belay.model.ServerName;
@@ -12,6 +13,7 @@ import dev.belay.os.Waiting;
 import dev.belay.replica.Hypervisor;
 import dev.belay.server.ServerEntity;
 import dev.belay.server.ServerNode;
+import dev.belay.vm.VmEntity;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,6 +25,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.CoordinatedShutdown;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -158,6 +161,7 @@ final class Goodbye {
     private void say() {
         LOG.warn("system is shutting down; evacuating VMs");
         long start = System.nanoTime();
+        Thread.ofVirtual().name("release-disk-jobs").start(this::releaseDiskJobs);
         vote.announce();
         try {
             leave();
@@ -177,6 +181,19 @@ final class Goodbye {
             forget();
         }
         keep(vote, IN_ALL.minusNanos(System.nanoTime() - start));
+    }
+
+    /** A shutdown cannot wait for backups, so their holds are released until the process exits. */
+    private void releaseDiskJobs() {
+        do {
+            for (var replica : hypervisor.replicas().running()) {
+                var name = replica.right().vm();
+                if (model.vms().get(name) instanceof VmState.Present state) {
+                    var entity = ClusterSharding.get(system).entityRefFor(VmEntity.KEY, name.value());
+                    state.vm().jobs().forEach(job -> entity.tell(new VmEntity.News(new VmInput.DiskJobOver(job))));
+                }
+            }
+        } while (Waiting.millis(RETRY_MILLIS));
     }
 
     private void keepCopies() {

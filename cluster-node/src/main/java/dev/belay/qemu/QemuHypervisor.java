@@ -50,7 +50,7 @@ public final class QemuHypervisor implements AutoCloseable {
         var starts = new ReplicaStarts(shared, ends, this::happened);
         this.replicas = new QemuReplicas(shared, starts, ends, pairs, raises, this::happened);
         this.pairWork = new QemuPairWork(shared, installed, starts, pairs, raises);
-        this.look = new QemuServerLook(shared, installed, pairs, raises);
+        this.look = new QemuServerLook(shared, installed, pairs, raises, starts);
         this.logs = new ReplicaLogs(settings.runDir());
     }
 

@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.decision.DiskJob;
 import dev.belay.decision.Past;
 import dev.belay.model.CdromSpec;
 import dev.belay.model.DiskSpec;
@@ -187,6 +188,19 @@ final class QemuReplicas implements Replicas {
                             }
                         })
                 .whenComplete((_, _) -> shared.saved().remove(right.vm()));
+    }
+
+    @Override
+    public boolean isRunning(DiskJob job) {
+        return switch (job.kind()) {
+            case BACKUP, SNAPSHOT -> shared.saved().contains(job.copy().vm());
+            case VERIFICATION -> shared.verifying().contains(job.copy().vm());
+        };
+    }
+
+    @Override
+    public void cancelCopy(RunRight right) {
+        starts.cancelCopy(right);
     }
 
     @Override

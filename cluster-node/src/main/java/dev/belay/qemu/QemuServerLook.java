@@ -33,6 +33,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -54,15 +55,17 @@ final class QemuServerLook implements ServerLook {
     private final LegInventory inventory;
     private final Pairs pairs;
     private final PairRaises raises;
+    private final ReplicaStarts starts;
     private final CompletableFuture<List<String>> firstProblems = new CompletableFuture<>();
 
     private final Backups backups;
     private final Verifications verifications;
-    
+
     private final LoadHistory load = new LoadHistory();
     private final AtomicBoolean looked = new AtomicBoolean();
 
-    QemuServerLook(SharedParts shared, InstalledQemu installed, Pairs pairs, PairRaises raises) {
+    QemuServerLook(SharedParts shared, InstalledQemu installed, Pairs pairs, PairRaises raises, ReplicaStarts starts) {
+        this.starts = starts;
         this.shared = shared;
         this.installed = installed;
         this.remembered = new RememberedChecks(shared.specCheck()::problems, System::nanoTime);
@@ -260,7 +263,9 @@ final class QemuServerLook implements ServerLook {
 
     @Override
     public Map<VmName, Transfer> transfers() {
-        return raises.transfers();
+        var all = new HashMap<>(starts.transfers());
+        all.putAll(raises.transfers());
+        return all;
     }
 
     @Override

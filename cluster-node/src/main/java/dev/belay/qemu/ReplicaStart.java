@@ -78,6 +78,7 @@ final class ReplicaStart {
 
     private final Runnable checkAborted;
     private final DiskFiles disks;
+    private final StartCopy copy;
     private final ReplicaAccess access;
     private final ReplicaProcesses processes;
     private final Confinement confinement;
@@ -100,7 +101,9 @@ final class ReplicaStart {
             Remains remains,
             Replica replica,
             LongSupplier lease,
-            Runnable checkAborted) {
+            Runnable checkAborted,
+            StartCopy copy) {
+        this.copy = copy;
         this.settings = installation.settings();
         this.installation = installation;
         this.gate = gate;
@@ -179,7 +182,7 @@ final class ReplicaStart {
                         startStorage(
                                 right,
                                 spec,
-                                (all, epoch) -> disks.prepare(all, epoch, past),
+                                prepareDisks(past),
                                 all(spec),
                                 past.ran() && !DiskFiles.shared(spec).isEmpty());
                         new StorageDaemon(settings, replica.storageQmp())
@@ -217,6 +220,18 @@ final class ReplicaStart {
         log.info("{} is running", right);
     }
 
+    /**
+     * Creates new disks now, and returns what is left to do while the storage daemon starts. A brief
+     * loss of the lease kills a starting daemon, which must not cost hours of copying.
+     */
+    private Prepare prepareDisks(Past past) throws IOException {
+        if (past.ran() && past.fresh().isEmpty()) {
+            return (_, epoch) -> copy.prepare(disks, epoch, past);
+        }
+        copy.prepare(disks, replica.right().epoch(), past);
+        return (_, _) -> {};
+    }
+
     private void xenSteps(Past past) throws IOException {
         var spec = replica.manifest().spec();
         // The storage daemon has to mount its exports.
@@ -225,7 +240,7 @@ final class ReplicaStart {
         startStorage(
                 replica.right(),
                 spec,
-                (all, epoch) -> disks.prepare(all, epoch, past),
+                prepareDisks(past),
                 all(spec),
                 past.ran());
         var guest = new XenGuest(replica);

@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.decision.cluster.Transfer;
 import dev.belay.model.Epoch;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
@@ -14,7 +15,10 @@ import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.StopMode;
 import java.io.IOException;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -27,9 +31,18 @@ final class ReplicaStarts {
     static final class Attempt {
         private final RunRight right;
         private volatile boolean aborted;
+        private volatile boolean isCopyCanceled;
+        private volatile Optional<StartCopy> copy = Optional.empty();
 
         private Attempt(RunRight right) {
             this.right = right;
+        }
+
+        private void checkCopy() {
+            if (isCopyCanceled) {
+                aborted = true;
+            }
+            check();
         }
 
         private void check() {
@@ -73,6 +86,20 @@ final class ReplicaStarts {
         attempts.stream()
                 .filter(a -> a.right.vm().equals(vm) && !a.right.epoch().isAfter(upTo))
                 .forEach(a -> a.aborted = true);
+    }
+
+    /** Aborts this start if it copies a disk. Otherwise it completes. Thread-safe. */
+    void cancelCopy(RunRight right) {
+        attempts.stream().filter(a -> a.right.equals(right)).forEach(a -> a.isCopyCanceled = true);
+    }
+
+    /** Returns the progress of the starts that are copying a disk. */
+    Map<VmName, Transfer> transfers() {
+        var all = new HashMap<VmName, Transfer>();
+        for (var attempt : attempts) {
+            attempt.copy.flatMap(StartCopy::transfer).ifPresent(transfer -> all.put(attempt.right.vm(), transfer));
+        }
+        return all;
     }
 
     void abortAll() {
@@ -147,6 +174,8 @@ final class ReplicaStarts {
     }
 
     ReplicaStart startOf(Replica replica, Attempt attempt, Installation installation) {
+        var copy = new StartCopy(shared.bulk(), replica.manifest().spec(), attempt::checkCopy);
+        attempt.copy = Optional.of(copy);
         return new ReplicaStart(
                 installation,
                 shared.confinement(),
@@ -155,6 +184,7 @@ final class ReplicaStarts {
                 shared.remains(),
                 replica,
                 () -> shared.leases().requireLive(replica.right()),
-                attempt::check);
+                attempt::check,
+                copy);
     }
 }

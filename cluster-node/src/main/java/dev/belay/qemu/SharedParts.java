@@ -17,6 +17,7 @@ import java.util.function.IntSupplier;
  * What starting, ending, pairing and looking have in common on one server.
  *
  * @param saved VMs of which a backup is on its way
+ * @param verifying VMs whose disk copies are being compared
  */
 record SharedParts(
         QemuSettings settings,
@@ -32,6 +33,7 @@ record SharedParts(
         KnownReplicas replicas,
         QemuFolders qemus,
         Set<VmName> saved,
+        Set<VmName> verifying,
         LocalBackups backups,
         ServerImages images,
         Confinement confinement,
@@ -56,6 +58,7 @@ record SharedParts(
                 bulk,
                 replicas,
                 new QemuFolders(installation, others, replicas, clusterVersion),
+                ConcurrentHashMap.newKeySet(),
                 ConcurrentHashMap.newKeySet(),
                 new LocalBackups(),
                 new ServerImages(settings, bulk),

@@ -1,10 +1,8 @@
 package dev.belay.qemu;
 
 import dev.belay.decision.status.Concern;
-import java.util.List;
 import dev.belay.input.StepNews;
 import dev.belay.model.RunRight;
-import dev.belay.model.VmName;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.pair.DiskVerification;
 import dev.belay.qemu.pair.OfferedSums;
@@ -13,9 +11,8 @@ import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,9 +23,10 @@ final class Verifications {
     /** How long a repair waits while no resync is running. */
     private static final Duration RESYNC_BEGINS = Duration.ofMinutes(2);
 
+    private static final Duration LOSS_NOTICED = Duration.ofSeconds(2);
+
     private final SharedParts shared;
     private final Pairs pairs;
-    private final Set<VmName> running = ConcurrentHashMap.newKeySet();
 
     Verifications(SharedParts shared, Pairs pairs) {
         this.shared = shared;
@@ -52,7 +50,7 @@ final class Verifications {
         if (half.state().isSecondary()) {
             OfferedSums.offerAgain(shared.settings(), half);
             job.news.end();
-        } else if (running.add(right.vm())) {
+        } else if (shared.verifying().add(right.vm())) {
             Thread.ofPlatform()
                     .daemon()
                     .name("verify-" + right.vm())
@@ -95,12 +93,20 @@ final class Verifications {
                 result = verify(half, repair);
             } catch (IOException | RuntimeException e) {
                 log.warn("Verification of {} failed", vm, e);
-                result = Map.of("done", false, "error", String.valueOf(e.getMessage()));
+                result = Map.of("done", false, "error", explain(half, e));
             } finally {
-                running.remove(vm);
+                shared.verifying().remove(vm);
             }
             news.tell(result);
             news.end();
+        }
+
+        /** A read fails a moment before the loss of its copy is noticed. */
+        private String explain(PairHalf half, Exception failure) {
+            boolean isInterrupted = !canceled && Waiting.until(LOSS_NOTICED, () -> !half.replica().isRunning() || !half.writesToBoth());
+            return isInterrupted
+                    ? "replication was interrupted, because the VM was powered off, failed over or lost a disk copy. Try again when the VM is protected"
+                    : String.valueOf(failure.getMessage());
         }
 
         private Map<String, Object> verify(PairHalf half, boolean repair) throws IOException {

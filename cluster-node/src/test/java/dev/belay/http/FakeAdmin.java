@@ -423,6 +423,7 @@ public final class FakeAdmin
             case VmAction.BorrowDisks _,
                     VmAction.SetMedia _,
                     VmAction.GrowDisks _,
+                    VmAction.CheckDiskJob _,
                     VmAction.Release _,
                     VmAction.AskStanding _,
                     VmAction.Confirm _,

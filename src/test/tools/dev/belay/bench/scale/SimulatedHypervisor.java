@@ -1,12 +1,13 @@
 package dev.belay.bench.scale;
 
-import dev.belay.decision.status.Concern;
-import dev.belay.decision.cluster.Transfer;
 import dev.belay.backup.LocalBackups;
 import dev.belay.cluster.QemuBuilds;
+import dev.belay.decision.DiskJob;
 import dev.belay.decision.Past;
 import dev.belay.decision.Qemu;
 import dev.belay.decision.backup.BackupJob;
+import dev.belay.decision.cluster.Transfer;
+import dev.belay.decision.status.Concern;
 import dev.belay.model.CdromSpec;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
@@ -279,6 +280,14 @@ final class SimulatedHypervisor implements Replicas, ServerLook {
     public CompletionStage<Void> grow(RunRight replica, List<DiskSpec> disks) {
         return CompletableFuture.allOf();
     }
+
+    @Override
+    public boolean isRunning(DiskJob job) {
+        return false;
+    }
+
+    @Override
+    public void cancelCopy(RunRight right) {}
 
     @Override
     public BackupStore backups() {

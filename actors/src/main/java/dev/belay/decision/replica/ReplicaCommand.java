@@ -1,5 +1,6 @@
 package dev.belay.decision.replica;
 
+import dev.belay.decision.DiskJob;
 import dev.belay.decision.Past;
 import dev.belay.decision.VmInput;
 import dev.belay.model.CdromSpec;
@@ -58,6 +59,12 @@ public sealed interface ReplicaCommand {
 
     /** To the hypervisor: end this right and every older one. StopDone or StopFailed answer. */
     record End(RunRight right, boolean kill) implements ReplicaCommand {}
+
+    /** To the hypervisor. DiskJobOver goes to the entity unless the job still runs. */
+    record CheckJob(DiskJob job) implements ReplicaCommand {}
+
+    /** To the hypervisor: make this start fail if it is copying a disk, which may take hours. */
+    record CancelCopy(RunRight right) implements ReplicaCommand {}
 
     /** To the VM's entity. */
     record Tell(VmInput news) implements ReplicaCommand {}

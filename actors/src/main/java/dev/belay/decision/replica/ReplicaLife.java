@@ -113,6 +113,7 @@ public final class ReplicaLife {
             case VmAction.Confirm _ -> confirm(state, now, right, Optional.empty());
             case VmAction.ConfirmLockstep(_, var partner) ->
                     confirm(state, now, right, Optional.of(partner));
+            case VmAction.CheckDiskJob(var job) -> Turn.of(state, new ReplicaCommand.CheckJob(job));
             case VmAction.AskTrouble _ ->
                     ifRuns(
                             state,
@@ -303,7 +304,8 @@ public final class ReplicaLife {
                     refusing(
                             state,
                             right,
-                            state.standing(new InStart(s.right(), Optional.of(order))));
+                            state.standing(new InStart(s.right(), Optional.of(order))),
+                            new ReplicaCommand.CancelCopy(s.right()));
             // A newer epoch is starting, which stops all older ones first.
             case InStart _ -> Turn.of(state);
             case ClearingUp s when !right.epoch().isAfter(s.right().epoch()) ->

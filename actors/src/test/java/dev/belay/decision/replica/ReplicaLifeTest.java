@@ -142,7 +142,7 @@ class ReplicaLifeTest {
                         at(E6, new Nothing()),
                         start(RIGHT),
                         new ReplicaInput.Ordered(new VmAction.StopReplica(RIGHT, true)));
-        assertThat(begun.commands()).isEmpty();
+        assertThat(begun.commands()).containsExactly(new ReplicaCommand.CancelCopy(RIGHT));
         var started = walk(begun.state(), new ReplicaInput.Started(RIGHT, 5, "pid 1"));
         assertThat(started.commands()).hasSize(2).last().isEqualTo(new End(RIGHT, true));
         assertThat(started.state().standing()).isEqualTo(new InStop(RIGHT, true, true));

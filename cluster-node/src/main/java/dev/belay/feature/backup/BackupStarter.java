@@ -7,12 +7,15 @@ import dev.belay.admin.ServerQueries;
 import dev.belay.backup.BackupWriter;
 import dev.belay.cluster.BackupHistory;
 import dev.belay.cluster.Singletons;
+import dev.belay.decision.DiskJob;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.CompleteCopies;
+import dev.belay.decision.vm.fit.DiskHolds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
+import dev.belay.feature.vm.DiskHold;
 import dev.belay.feature.vm.VmQueries;
 import dev.belay.http.Json;
 import dev.belay.input.Progress;
@@ -62,6 +65,7 @@ record BackupStarter(
         var refusal =
                 reader.versionRefusal(isStopped ? JOBS_SINCE : DailyBackups.SINCE)
                         .or(() -> BackupOrder.refusal(spec))
+                        .or(() -> DiskHolds.refusal(vm, reader.view()))
                         .or(() -> Optional.of(CompleteCopies.why(vm)).filter(_ -> copies.isEmpty()))
                         .or(() ->
                                 Optional.of(
@@ -115,6 +119,7 @@ record BackupStarter(
         }
         var job = jobs.getFirst();
         return send(job)
+                .thenCompose(answer -> hold(job, answer))
                 .exceptionally(_ ->
                         Reply.conflict(
                                 "the request timed out; check that the server is up and the backup storage is responding"))
@@ -134,6 +139,13 @@ record BackupStarter(
                                 yield first(jobs.subList(1, jobs.size()), refusals);
                             }
                         });
+    }
+
+    private CompletionStage<Reply<GuestStreams>> hold(BackupJob job, Reply<GuestStreams> answer) {
+        boolean isSnapshot = job.history().flatMap(known -> known.options().snapshot()).isPresent();
+        return job.disks() instanceof BackupJob.InUse(var copy)
+                ? new DiskHold(reader, entities).after(answer, isSnapshot ? DiskJob.Kind.SNAPSHOT : DiskJob.Kind.BACKUP, copy)
+                : CompletableFuture.completedFuture(answer);
     }
 
     private CompletionStage<Reply<GuestStreams>> send(BackupJob job) {

@@ -1,5 +1,7 @@
 package dev.belay.feature.vm;
 
+import dev.belay.decision.DiskJob;
+import dev.belay.decision.vm.fit.DiskHolds;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
@@ -42,18 +44,20 @@ record VerifyResource(ApiContext api) implements Resource {
                                 begun,
                                 Carrier.conflict(
                                         "Check the VM's status: belay vm show %s.".formatted(vm))))
-                .thenApply(Answers::progress);
+                .thenApply(lines -> Answers.progress(api.tasks().track("verifyVm", "Verify " + vm, Optional.of(vm), lines.listening())));
     }
 
     private CompletionStage<Reply<GuestStreams>> begin(VmState.Present vm, boolean repair) {
-        var refusal = api.reader().versionRefusal(SINCE).or(() -> refusal(vm));
+        var refusal = api.reader().versionRefusal(SINCE).or(() -> DiskHolds.refusal(vm, api.reader().view())).or(() -> refusal(vm));
         if (refusal.isPresent()) {
             return CompletableFuture.completedFuture(Reply.conflict(refusal.get()));
         }
+        var primary = Rights.right(vm).orElseThrow();
+        var hold = new DiskHold(api.reader(), api.entities());
         return open(Rights.secondary(vm).orElseThrow(), repair)
                 .thenCompose(prepared ->
                         prepared instanceof Reply.Done<GuestStreams>(var peer)
-                                ? open(Rights.right(vm).orElseThrow(), repair)
+                                ? open(primary, repair).thenCompose(begun -> hold.after(begun, DiskJob.Kind.VERIFICATION, primary))
                                         .thenApply(begun -> joined(peer, begun))
                                 : CompletableFuture.completedFuture(prepared));
     }

@@ -1,6 +1,7 @@
 package dev.belay.feature.vm;
 
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.fit.DiskHolds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
@@ -50,6 +51,12 @@ record VmReboot(
         if (polls == 0) {
             return requests.carry(vm, new VmInput.Start())
                     .thenApply(_ -> {
+                        if (state instanceof VmState.Present held && !held.vm().jobs().isEmpty()) {
+                            throw new ProblemException(
+                                    Problem.Code.CONFLICT,
+                                    "The reboot was canceled, because it would end %s.".formatted(DiskHolds.titles(held.vm())),
+                                    "Wait for it or cancel it (belay tasks), or reboot from inside the guest.");
+                        }
                         throw new ProblemException(
                                 Problem.Code.CONFLICT,
                                 "VM '%s' did not start shutting down in time, so the reboot was canceled."

@@ -372,6 +372,7 @@ public final class VmResource {
                                     VmInput.Revert _,
                                     VmInput.UndoRevert _,
                                     VmInput.StartFromCd _,
+                                    VmInput.HoldDisks _,
                                     VmInput.Delete _,
                                     VmInput.Switchover _ ->
                                     false;
@@ -423,6 +424,7 @@ public final class VmResource {
                     "Retrying is safe: a VM that is already on the target server stays there";
             case VmInput.UndoRevert _ ->
                     "Do not retry without checking: a second undo returns to the reverted disks";
+            case VmInput.HoldDisks _ -> "Retrying is safe";
             case VmInput.Revert _ ->
                     "Do not retry without checking: a second revert discards what the VM wrote since the first";
             case VmInput.Switchover _ ->

@@ -1,11 +1,11 @@
 package dev.belay.feature.vm;
 
-import java.util.Map;
-import dev.belay.decision.cluster.Transfer;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import dev.belay.decision.CopyStage;
 import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.cluster.Transfer;
+import dev.belay.decision.vm.fit.DiskHolds;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
@@ -35,6 +35,7 @@ import dev.belay.spec.SpecFields;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -118,7 +119,7 @@ public record VmView(
                 Rights.secondary(state).map(RunRight::server),
                 vm.place(),
                 progress(state, view),
-                Optional.empty(),
+                DiskHolds.awaited(state, view).map(Transfer::queued),
                 Optional.ofNullable(view.outlook().turns().get(spec.name()))
                         .filter(_ -> state instanceof Starting),
                 lockstep,
@@ -137,7 +138,7 @@ public record VmView(
     /** Adds the copy that the VM waits for, if it is among these. */
     VmView withTransferFrom(Map<VmName, Transfer> transfers) {
         var own = Optional.ofNullable(transfers.get(name));
-        return withTransfer(own)
+        return withTransfer(own.or(() -> transfer))
                 .withExplanation(explanation + own.map(Transfer::sentence).orElse(""));
     }
 

@@ -177,7 +177,7 @@ public final class Backup implements GuestLine {
     }
 
     private BulkQueue.Slot enter(BulkQueue queue) {
-        return queue.enter(BulkQueue.Urgency.BACKGROUND, source.priority(), "the backup of '%s'".formatted(job.disks().vm()),
+        return queue.enter(BulkQueue.Urgency.BACKGROUND, source.priority(), "backups",
                 others -> {
                     requireReadable();
                     news.waitingFor(others);

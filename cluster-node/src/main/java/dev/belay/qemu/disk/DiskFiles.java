@@ -1,6 +1,5 @@
 package dev.belay.qemu.disk;
 
-import dev.belay.os.SparseFile;
 import com.sun.nio.file.ExtendedOpenOption;
 import dev.belay.decision.Past;
 import dev.belay.model.DiskKind;
@@ -9,6 +8,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.os.SparseFile;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
@@ -69,12 +69,17 @@ public final class DiskFiles {
 
     /** Makes the overlays and empty disks of this epoch, and legs ready. */
     public void prepare(VmSpec spec, Epoch epoch, Past past) throws IOException {
+        prepare(spec, epoch, past, CopyWatch.NONE);
+    }
+
+    /** Likewise, and lets the caller follow the copies and merges. */
+    public void prepare(VmSpec spec, Epoch epoch, Past past, CopyWatch watch) throws IOException {
         if (!past.ran()) {
             spec.disks().stream()
                     .filter(disk -> disk.kind() == DiskKind.EPHEMERAL)
                     .forEach(new ImageEnd(settings)::refuseCutOff);
         }
-        legs.makeReady(spec, epoch, past);
+        new LegFiles(settings, watch).makeReady(spec, epoch, past);
         makeOverlays(spec, epoch);
     }
 

@@ -3,6 +3,7 @@ package dev.belay.persistence.kryo;
 import dev.belay.decision.Component;
 import dev.belay.decision.CopyStage;
 import dev.belay.decision.Decision;
+import dev.belay.decision.DiskJob;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.Failover;
 import dev.belay.decision.Past;
@@ -98,7 +99,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.growing(226, UsualVm.TROUBLE, 2);
         registry.part(227, Past.Span.class);
         registry.part(228, Past.Legacy.class);
-        registry.growing(205, UsualVm.VM, 6);
+        registry.growing(205, UsualVm.VM, 6, 6, 6, 7);
         registry.growing(252, UsualVm.VM.wish(), 3, 4, 6);
         registry.growing(253, UsualVm.VM.tries(), 4);
         registry.growing(254, UsualVm.VM.copies(), 2);
@@ -351,6 +352,11 @@ public final class DecisionTypes implements KryoTypes {
                 VmEvent.VmReverted.class,
                 VmEvent.DiskGrowthBegan.class,
                 VmEvent.DiskGrowthEnded.class);
+        registry.part(830, DiskJob.class);
+        registry.part(831, DiskJob.Kind.class);
+        registry.persisted(832, "vm.DiskJobBegan/1", VmEvent.DiskJobBegan.class);
+        registry.persisted(833, "vm.DiskJobEnded/1", VmEvent.DiskJobEnded.class);
+        registry.since(4, DiskJob.class, DiskJob.Kind.class, VmEvent.DiskJobBegan.class, VmEvent.DiskJobEnded.class);
         registry.persisted(262, "vm.PlacementTried/1", VmEvent.PlacementTried.class);
         registry.persisted(263, "vm.NoServerFound/1", VmEvent.NoServerFound.class);
         registry.persisted(264, "vm.RightGranted/1", VmEvent.RightGranted.class);
@@ -516,6 +522,10 @@ public final class DecisionTypes implements KryoTypes {
         registry.since(2, VmAction.SetMedia.class);
         registry.part(474, Vm.Revert.class);
         registry.part(475, VmInput.Revert.class);
+        registry.part(834, VmInput.HoldDisks.class);
+        registry.part(835, VmInput.DiskJobOver.class);
+        registry.part(836, VmAction.CheckDiskJob.class);
+        registry.since(4, VmInput.HoldDisks.class, VmInput.DiskJobOver.class, VmAction.CheckDiskJob.class);
         registry.part(476, VmInput.DisksGrown.class);
         registry.part(477, VmAction.GrowDisks.class);
         registry.since(

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component;
 import dev.belay.decision.CopyStage;
+import dev.belay.decision.DiskJob;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.Failover;
 import dev.belay.decision.Past;
@@ -565,6 +566,8 @@ class StoredTypesTest {
                 Map.entry("vm.RevertRequested/1", new VmEvent.RevertRequested(AT, SPEC, true)),
                 Map.entry("vm.VmReverted/1", new VmEvent.VmReverted(AT)),
                 Map.entry("vm.DiskGrowthBegan/1", new VmEvent.DiskGrowthBegan(AT)),
+                Map.entry("vm.DiskJobBegan/1", new VmEvent.DiskJobBegan(AT, new DiskJob(DiskJob.Kind.BACKUP, RIGHT, AT))),
+                Map.entry("vm.DiskJobEnded/1", new VmEvent.DiskJobEnded(AT, new DiskJob(DiskJob.Kind.SNAPSHOT, RIGHT, AT))),
                 Map.entry("vm.DiskGrowthEnded/1", new VmEvent.DiskGrowthEnded(AT)),
                 Map.entry("vm.MoveAsked/1", new VmEvent.MoveAsked(AT, Optional.of(ALPHA))),
                 Map.entry("vm.PlacementTried/1", new VmEvent.PlacementTried(AT, ALPHA, REFUSALS)),

@@ -2,7 +2,6 @@ package dev.belay.decision.vm.life;
 
 import dev.belay.decision.CopyStage;
 import dev.belay.decision.VmAction;
-import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.fit.Candidates;
 import dev.belay.decision.vm.fit.Emptying;
 import dev.belay.decision.vm.fit.PairFit;
@@ -35,7 +34,7 @@ final class SecondServer {
         var vm = steps.vm();
         return !vm.isGrowing()
                 && (vm.wantsSecond()
-                        || (vm.mirror().isEmpty()
+                        || (vm.mirror().isEmpty() && !DiskJobs.holdBack(steps)
                                 && Emptying.migrates(vm, right, steps.now().view())));
     }
 
@@ -51,7 +50,7 @@ final class SecondServer {
         var view = steps.now().view();
         var asked = Candidates.asked(vm.pursuit().refusals());
         boolean other =
-                PairFit.candidates(vm, sought(vm, right, view, asked), view, right, asked)
+                PairFit.candidates(vm, sought(steps, right, asked), view, right, asked)
                         .findAny()
                         .isPresent();
         return look(steps, right, other ? asked : List.of());
@@ -61,8 +60,12 @@ final class SecondServer {
      * What the second server is to be for. If none looks able to run the VM in lockstep, one that
      * keeps a copy of its disks is better than none.
      */
-    private static PairPurpose sought(
-            Vm vm, RunRight right, ClusterView view, List<Refusal> asked) {
+    private static PairPurpose sought(VmSteps steps, RunRight right, List<Refusal> asked) {
+        var vm = steps.vm();
+        var view = steps.now().view();
+        if (DiskJobs.holdBack(steps) && !vm.wantsPair()) {
+            return PairPurpose.MIRROR;
+        }
         if (Emptying.passes(vm, right, view) || !vm.wantsSecond()) {
             return PairPurpose.MIGRATION;
         }
@@ -79,7 +82,7 @@ final class SecondServer {
     static VmSteps look(VmSteps steps, RunRight right, List<Refusal> asked) {
         var vm = steps.vm();
         var view = steps.now().view();
-        var purpose = sought(vm, right, view, asked);
+        var purpose = sought(steps, right, asked);
         var candidate = PairFit.candidates(vm, purpose, view, right, asked).findFirst();
         if (candidate.isPresent()) {
             var server = candidate.get().name();

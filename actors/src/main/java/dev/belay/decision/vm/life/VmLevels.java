@@ -152,6 +152,7 @@ public final class VmLevels {
                                     "protection level changed to %s".formatted(level),
                                     false)
                             .accepted();
+            case Present _ when DiskJobs.holdBack(steps) -> steps.accepted();
             case Lockstep s when !s.vm().wantsPair() -> VmSolo.windDown(steps, s).accepted();
             case GoingSolo _ -> steps.accepted();
             case VmState.Running s when s.vm().wantsPair() && s.vm().mirror().isPresent() ->

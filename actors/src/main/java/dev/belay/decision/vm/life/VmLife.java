@@ -62,6 +62,9 @@ public final class VmLife {
             case Present s when input instanceof VmInput.Request request ->
                     VmRequests.decide(s, now, request);
             case Present s when input instanceof VmInput.ReplicaSeen(var right) -> seen(s, right);
+            case Present s when input instanceof VmInput.DiskJobOver(var job) -> DiskJobs.end(s, now, job);
+            case Present s when input instanceof VmInput.Tick && DiskJobs.isStopDeferred(s) ->
+                    VmRequests.end(s, new VmSteps(now, s), false);
             case Present s when input instanceof VmInput.TroubleSeen seen ->
                     VmGuest.seen(s, now, seen);
             case Present s
@@ -107,6 +110,7 @@ public final class VmLife {
                     VmInput.ReplicaGone _,
                     VmInput.GuestPanicked _,
                     VmInput.DisksGrown _,
+                    VmInput.DiskJobOver _,
                     VmInput.GuestSwitchedOff _,
                     VmInput.TroubleSeen _,
                     VmInput.DiskFailed _,

@@ -102,6 +102,7 @@ final class VmMirror {
                             Emptying.leaves(s.vm(), s.right().server(), now.view())
                                     ? VmSteps.tell(settle(holder))
                                     : steps.add(new VmEvent.VmSettled(now.at(), epoch)).accepted());
+            case VmInput.Tick _ when DiskJobs.holdBack(steps) -> Optional.empty();
             case VmInput.Tick _ when s.vm().isGrowing() ->
                     Optional.of(leave(steps, s, "a disk is being resized").accepted());
             case VmInput.Tick _ when now.view().isEmptied(holder.server()) ->

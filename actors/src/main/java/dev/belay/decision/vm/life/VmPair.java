@@ -7,6 +7,7 @@ import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.fit.Candidates;
+import dev.belay.decision.vm.fit.DiskHolds;
 import dev.belay.decision.vm.fit.Emptying;
 import dev.belay.decision.vm.fit.PairFit;
 import dev.belay.decision.vm.state.VmEvent;
@@ -222,7 +223,7 @@ final class VmPair {
         return switch (s.purpose()) {
             case MIRROR ->
                     (vm.wantsPair() && PairFit.mayTake(vm, PairPurpose.LOCKSTEP, s.primary(), view))
-                            || Emptying.passes(vm, s.primary(), view);
+                            || (Emptying.passes(vm, s.primary(), view) && !DiskHolds.isHeld(s, view));
             case LOCKSTEP -> !vm.wantsPair();
             case MIGRATION -> !Emptying.leaves(vm, s.primary().server(), view);
         };

@@ -63,6 +63,7 @@ final class VmRequests {
             case VmInput.Stop(var kill) -> stop(state, new VmSteps(now, state), kill);
             case VmInput.Protect(var level) ->
                     VmLevels.protect(state, new VmSteps(now, state), level);
+            case VmInput.HoldDisks(var job) -> DiskJobs.begin(state, now, job);
             case VmInput.Switchover() -> VmSolo.switchover(state, now);
             case VmInput.Move(var to) -> VmMove.ask(state, now, to);
             case VmInput.Delete(var force) when !force && !(state instanceof Stopped) ->
@@ -147,6 +148,7 @@ final class VmRequests {
 
     private static boolean canHurry(Present state) {
         return (state instanceof Stopping stopping && !stopping.kill())
+                || DiskJobs.isStopDeferred(state)
                 || state instanceof GoingSolo
                 || state instanceof Lockstep;
     }
@@ -158,7 +160,10 @@ final class VmRequests {
                 : steps.add(new VmEvent.DesireChanged(steps.now().at(), Desired.STOPPED, delete));
     }
 
-    private static Decision<VmEvent, VmAction> end(Present state, VmSteps steps, boolean kill) {
+    static Decision<VmEvent, VmAction> end(Present state, VmSteps steps, boolean kill) {
+        if (!kill && DiskJobs.holdBack(steps)) {
+            return steps.accepted();
+        }
         return switch (state) {
             case Stopped _, Waiting _ -> VmPlacement.rest(steps).accepted();
             case Placing s ->

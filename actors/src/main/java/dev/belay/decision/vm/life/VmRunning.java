@@ -66,7 +66,7 @@ final class VmRunning {
         if (VmMove.isInVain(s, now)) {
             return VmMove.giveUp(steps).accepted();
         }
-        if (restarts(s, now.view())) {
+        if (restarts(s, now.view()) && !DiskJobs.holdBack(steps)) {
             return VmRecovery.restartElsewhere(steps, s.right(), Emptying.why(s.right()))
                     .accepted();
         }

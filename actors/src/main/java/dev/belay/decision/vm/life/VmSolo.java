@@ -8,6 +8,7 @@ import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.fit.Candidates;
+import dev.belay.decision.vm.fit.DiskHolds;
 import dev.belay.decision.vm.fit.Emptying;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.Vm;
@@ -74,6 +75,7 @@ final class VmSolo {
             case VmInput.Settled(var epoch)
                     when epoch.equals(s.secondary().epoch()) && s.vm().pursuit().failures() > 0 ->
                     new VmSteps(now, s).add(new VmEvent.VmSettled(now.at(), epoch)).accepted();
+            case VmInput.Tick _ when DiskHolds.isHeld(s, now.view()) -> VmSteps.ignored("a job is reading its disks");
             case VmInput.Tick _ when !s.vm().wantsPair() || s.vm().isGrowing() ->
                     windDown(new VmSteps(now, s), s).accepted();
             case VmInput.Tick _ -> empty(s, now);
@@ -328,7 +330,7 @@ final class VmSolo {
                         steps.add(
                                 new VmEvent.FailoverEnded(
                                         now.at(), failover.ended(winner.server(), now.at()))));
-        return steps.vm().isWanted()
+        return steps.vm().isWanted() || DiskJobs.holdBack(steps)
                 ? SecondServer.pursue(steps)
                 : end(
                         steps,

@@ -60,6 +60,13 @@ public final class Rights {
         };
     }
 
+    /** Whether this instance or mirror belongs to a running VM, and is not being ended. */
+    public static boolean isInService(Present state, RunRight copy) {
+        var wanted = Optional.of(copy);
+        return !(state instanceof Stopping || state instanceof FailingOver)
+                && (right(state).equals(wanted) || secondary(state).equals(wanted));
+    }
+
     public static boolean isAt(RunRight right, ServerName server, Incarnation incarnation) {
         return right.server().equals(server) && right.incarnation().equals(incarnation);
     }

@@ -1,6 +1,7 @@
 package dev.belay.decision.vm.state;
 
 import dev.belay.decision.CopyStage;
+import dev.belay.decision.DiskJob;
 import dev.belay.decision.Failover;
 import dev.belay.decision.Past;
 import dev.belay.decision.Remains;
@@ -31,6 +32,7 @@ import java.util.stream.Stream;
  *
  * @param epoch the newest that was given; the next right is one more
  * @param trouble what went wrong with it last, until it is well again
+ * @param jobs the long jobs that are reading its disks
  */
 @RecordBuilder
 public record Vm(
@@ -39,9 +41,18 @@ public record Vm(
         Tries tries,
         Copies copies,
         Second second,
-        Optional<Trouble> trouble)
+        Optional<Trouble> trouble,
+        List<DiskJob> jobs)
         implements VmBuilder.With {
     private static final int KEPT_REPORTS = 20;
+
+    public Vm {
+        jobs = List.copyOf(jobs);
+    }
+
+    public Vm(Wish wish, Epoch epoch, Tries tries, Copies copies, Second second, Optional<Trouble> trouble) {
+        this(wish, epoch, tries, copies, second, trouble, List.of());
+    }
 
     /**
      * What its user wants.

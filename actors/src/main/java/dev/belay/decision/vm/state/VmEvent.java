@@ -1,6 +1,7 @@
 package dev.belay.decision.vm.state;
 
 import dev.belay.decision.CopyStage;
+import dev.belay.decision.DiskJob;
 import dev.belay.decision.Failover;
 import dev.belay.decision.Failover.Step;
 import dev.belay.decision.Proof;
@@ -50,6 +51,11 @@ public sealed interface VmEvent {
     record DiskGrowthBegan(Instant at) implements VmEvent {}
 
     record DiskGrowthEnded(Instant at) implements VmEvent {}
+
+    /** Planned changes wait until this job or its disk copy has ended. */
+    record DiskJobBegan(Instant at, DiskJob job) implements VmEvent {}
+
+    record DiskJobEnded(Instant at, DiskJob job) implements VmEvent {}
 
     record LevelChanged(Instant at, Level level) implements VmEvent {}
 

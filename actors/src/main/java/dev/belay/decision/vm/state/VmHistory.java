@@ -1,6 +1,7 @@
 package dev.belay.decision.vm.state;
 
 import dev.belay.decision.CopyStage;
+import dev.belay.decision.DiskJob;
 import dev.belay.decision.Failover;
 import dev.belay.decision.vm.state.Vm.Trouble;
 import dev.belay.decision.vm.state.VmState.Absent;
@@ -24,6 +25,8 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /** How events make a VM's state: live and at replay the same, free of rules. */
 public final class VmHistory {
@@ -49,7 +52,18 @@ public final class VmHistory {
         if (!(state instanceof Present present)) {
             throw damaged(state, event);
         }
-        return arrived(applyTo(present, event));
+        return withoutLostJobs(arrived(applyTo(present, event)));
+    }
+
+    /** A job ends with the disk copy that it reads. */
+    private static VmState withoutLostJobs(VmState state) {
+        return state instanceof Present now && !now.vm().jobs().isEmpty()
+                ? keepJobs(now, job -> Rights.isInService(now, job.copy()))
+                : state;
+    }
+
+    private static VmState keepJobs(Present state, Predicate<DiskJob> which) {
+        return with(state, state.vm().withJobs(state.vm().jobs().stream().filter(which).toList()));
     }
 
     /** A VM that was to go on elsewhere may go anywhere once it is there, or runs no more. */
@@ -108,6 +122,9 @@ public final class VmHistory {
                             vm.withWish(
                                     vm.wish().withRevert(Optional.of(new Vm.Revert(spec, start)))));
             case VmEvent.VmReverted _ -> with(state, DiskChange.reverted(vm));
+            case VmEvent.DiskJobBegan(_, var job) ->
+                    with(state, vm.withJobs(Stream.concat(vm.jobs().stream(), Stream.of(job)).toList()));
+            case VmEvent.DiskJobEnded(_, var job) -> keepJobs(state, other -> !other.equals(job));
             case VmEvent.DiskGrowthBegan _ -> with(state, vm.growing(true));
             case VmEvent.DiskGrowthEnded _ -> with(state, vm.growing(false));
             case VmEvent.PlacementTried(_, var candidate, var refusals) ->

@@ -5,6 +5,7 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.decision.server.ServerState.Known;
 import dev.belay.decision.server.ServerState.Maintenance;
 import dev.belay.decision.vm.fit.Candidates;
+import dev.belay.decision.vm.fit.DiskHolds;
 import dev.belay.decision.vm.fit.Emptying;
 import dev.belay.decision.vm.fit.PairFit;
 import dev.belay.decision.vm.life.VmRecovery;
@@ -47,7 +48,7 @@ public record Departure(VmName vm, boolean moves, String why) {
             Known server, Maintenance now, List<Present> vms, ClusterView view) {
         var name = server.server().name();
         var left = new ArrayList<Departure>();
-        vms.forEach(vm -> of(name, now, vm, view).ifPresent(left::add));
+        vms.forEach(vm -> of(name, now, vm, view).map(one -> one.afterJobs(vm, view)).ifPresent(left::add));
         ServerState.live(server)
                 .ifPresent(live -> {
                     var told = new HashSet<>(left.stream().map(Departure::vm).toList());
@@ -76,6 +77,13 @@ public record Departure(VmName vm, boolean moves, String why) {
                                                 && refusal.isForMaintenance()))
                 .map(vm -> vm.vm().spec().name())
                 .toList();
+    }
+
+    private Departure afterJobs(Present state, ClusterView view) {
+        return DiskHolds.awaited(state, view)
+                .filter(_ -> moves || !state.vm().isWanted())
+                .map(jobs -> moves(vm, "waiting for " + jobs))
+                .orElse(this);
     }
 
     private static Optional<Departure> of(

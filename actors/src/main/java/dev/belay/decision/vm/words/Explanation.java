@@ -3,6 +3,7 @@ package dev.belay.decision.vm.words;
 import dev.belay.decision.CopyStage;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerExplanation;
+import dev.belay.decision.vm.fit.DiskHolds;
 import dev.belay.decision.vm.fit.Emptying;
 import dev.belay.decision.vm.fit.OutOfReach;
 import dev.belay.decision.vm.fit.StartOrder;
@@ -124,7 +125,7 @@ public final class Explanation {
     }
 
     public static String of(VmState state, ClusterView view) {
-        var text = explained(state) + where(state, view) + ailing(state, view) + before(state);
+        var text = explained(state) + where(state, view) + ailing(state, view) + deferred(state, view) + before(state);
         return state instanceof Present s
                 ? VmLevels.unreachable(s.vm().spec())
                         .or(() -> VmLevels.untried(s.vm().spec()))
@@ -132,6 +133,14 @@ public final class Explanation {
                         .map(note -> text.endsWith(".") ? text + " " + note : note + " " + text)
                         .orElse(text)
                 : text;
+    }
+
+    private static String deferred(VmState state, ClusterView view) {
+        return state instanceof Present s
+                ? DiskHolds.awaited(s, view).map(jobs ->
+                        " The %s is waiting for %s, which belay tasks can cancel."
+                                .formatted(DiskHolds.plannedChange(s, view).orElse("evacuation"), jobs)).orElse("")
+                : "";
     }
 
     /** Why a VM that is to start again failed the last time. */
