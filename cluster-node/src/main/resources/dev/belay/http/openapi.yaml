@@ -2017,7 +2017,7 @@ components:
         by: {type: string}
     VM:
       type: object
-      required: [name, level, desired, state, protection, primary, secondary, movingTo, progress, turn, lockstep, epoch, explanation, trouble, current, address, failovers, failures, deleting, cpus, memoryMiB, priority, latencyBudgetMillis, onPowerOff, shutdownSeconds, guestAgent, screen, system, cdroms, firmware, cloudInit, placement, kernel, initrd, commandLine, disks, nics, warnings]
+      required: [name, level, desired, state, protection, primary, secondary, movingTo, progress, transfer, turn, lockstep, epoch, explanation, trouble, current, address, failovers, failures, deleting, cpus, memoryMiB, priority, latencyBudgetMillis, onPowerOff, shutdownSeconds, guestAgent, screen, system, cdroms, firmware, cloudInit, placement, kernel, initrd, commandLine, disks, nics, warnings]
       properties:
         name: {$ref: '#/components/schemas/VmName'}
         level: {type: string, enum: [RESTART, COMPONENT, SYSTEM, null], nullable: true}
