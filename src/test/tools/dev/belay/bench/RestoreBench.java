@@ -1,16 +1,21 @@
 package dev.belay.bench;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.backup.BackupDirectory;
+import dev.belay.backup.Checksum;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
+import dev.belay.os.DurableFile;
 import dev.belay.os.Tool;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.Callable;
@@ -44,14 +49,17 @@ final class RestoreBench implements Callable<Integer> {
                     "{name: source, memoryMiB: 64, disks: [{name: root, kind: mirrored, sizeMiB: %d}]}".formatted(gib * 1024));
             belay(lab, "vm", "create", "-f", spec.toString(), "--wait");
             belay(lab, "vm", "stop", "source", "--kill", "--wait");
-            System.err.printf("writing and backing up %d GiB%n", gib);
-            fill(legs.resolve("source/root.raw"));
+            var disk = legs.resolve("source/root.raw");
+            System.err.println("backing up 1 GiB of data");
+            fill(disk);
             Runnable backUp = () -> belay(lab, "vm", "backup", "source", "--to", target.toString());
             double full = ImportBench.seconds(backUp);
             var backup = BackupDirectory.in(target).getFirst().path();
             double increment = ImportBench.seconds(backUp);
-            System.out.printf("full backup: %s s, increment without changes: %s s%n", Columns.number(full), Columns.number(increment));
-            Files.delete(legs.resolve("source/root.raw"));
+            System.out.printf("1 GiB of data: full backup: %s s, increment without changes: %s s%n", Columns.number(full), Columns.number(increment));
+            System.err.printf("filling the backup with %d GiB%n", gib);
+            inflate(backup, disk);
+            Files.delete(disk);
             var rows = new ArrayList<List<String>>();
             for (int run = 1; run <= runs; run++) {
                 rows.add(compare(lab, backup, legs, run));
@@ -76,15 +84,33 @@ final class RestoreBench implements Callable<Integer> {
         return Stream.of((double) run, baseline, restore, restore / baseline).map(Columns::number).toList();
     }
 
-    /** Writes data that compresses to half its size. */
-    private void fill(Path disk) throws IOException {
+    /** Repeats the disk's first GiB in the backup, which is quicker than a real one of that size. */
+    private void inflate(Path backup, Path disk) throws IOException {
+        try (var file = new RandomAccessFile(disk.toFile(), "rw")) {
+            file.setLength(1 << 30);
+        }
+        var image = backup.resolve("root.qcow2");
+        var words = new ArrayList<>(List.of("convert", "-W", "-c", "-o", "compression_type=zstd", "-f", "raw", "-O", "qcow2"));
+        words.addAll(Collections.nCopies(gib, disk.toString()));
+        words.add(image.toString());
+        ImportBench.img(words.toArray(String[]::new));
+        DurableFile.force(image);
+        var json = new ObjectMapper();
+        var file = backup.resolve("backup.json").toFile();
+        var manifest = json.readTree(file);
+        manifest.withObjectProperty("files").putPOJO("root.qcow2", Checksum.of(image, _ -> {}));
+        json.writeValue(file, manifest);
+    }
+
+    /** Writes 1 GiB of data that compresses to half its size. */
+    private static void fill(Path disk) throws IOException {
         var block = new byte[64 << 20];
         new Random(1).nextBytes(block);
         for (int page = 0; page < block.length; page += PAGE) {
             Arrays.fill(block, page, page + PAGE / 2, (byte) 'x');
         }
-        try (var out = Files.newOutputStream(disk)) {
-            for (int k = 0; k < 16 * gib; k++) {
+        try (var out = new RandomAccessFile(disk.toFile(), "rw")) {
+            for (int k = 0; k < 16; k++) {
                 out.write(block);
             }
         }

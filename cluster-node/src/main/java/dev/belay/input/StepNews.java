@@ -47,7 +47,7 @@ public final class StepNews {
         }
     }
 
-    /** Reports what the job waits for, such as "the backup of 'web'", until its next progress. */
+    /** Reports what the job waits for, such as "backups", until its next progress. */
     public synchronized void waitingFor(String what) {
         report(percent, Map.of("waitingFor", what));
     }

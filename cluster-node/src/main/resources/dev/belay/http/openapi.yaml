@@ -179,6 +179,7 @@ paths:
       operationId: stopVm
       x-role: operator
       summary: 'Shut down a VM, and power it off if it exceeds shutdownSeconds'
+      description: 'Without kill, a running backup, snapshot or verification finishes first.'
       parameters:
         - {name: kill, in: query, description: Power off immediately, schema: {type: boolean, default: false}}
       responses:
@@ -246,7 +247,7 @@ paths:
       operationId: moveVm
       x-role: operator
       summary: Live-migrate a VM
-      description: 'The guest keeps running. The request returns immediately, and the migration is over when movingTo is null again.'
+      description: 'The guest keeps running. The request returns immediately, and the migration is over when movingTo is null again. It waits for a running backup, snapshot or verification.'
       parameters:
         - {name: to, in: query, description: The target server, required: true, schema: {type: string}}
       responses:

@@ -243,7 +243,7 @@ public final class VmCommand extends ApiCommand {
                                         waiting.until(VmStatus.RUNS, session, name, answer))));
     }
 
-    @Command(description = "Shut down a VM.", mixinStandardHelpOptions = true)
+    @Command(description = "Shut down a VM. Without --kill, a running backup, snapshot or verification finishes first.", mixinStandardHelpOptions = true)
     int stop(
             @Mixin VmSelection which,
             @Option(

@@ -5,10 +5,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.backup.BackupWriter;
 import dev.belay.backup.TestBackups;
+import dev.belay.decision.Past;
+import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.input.StepNews;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.VmSpec;
 import dev.belay.os.LongTool;
 import dev.belay.qemu.QemuLab;
+import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.replica.RemovalGuard;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -19,6 +27,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -91,6 +100,27 @@ class RealBackupCopyTest {
         assertThat(backUp(size).manifest().orElseThrow().unchanged()).isTrue();
         put(size - MIB, 4096);
         assertThat(backUp(size).manifest().orElseThrow().unchanged()).isFalse();
+    }
+
+    @Test
+    void aBackupWaitsInTheQueueAndThenReportsBytes() throws IOException {
+        var queue = new BulkQueue();
+        var running = Stream.generate(() -> queue.enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {})).limit(2).toList();
+        var disk = Files.writeString(dir.resolve("root.raw"), "x".repeat(8192));
+        var job = new BackupJob(
+                new BackupOrder(dir.resolve("web-1").toString(), TestBackups.SPEC, 0, Set.of()),
+                new BackupJob.Offline(new ServerName("alpha"), VmSpec.of(new VmName("web"), 64), Past.RAN),
+                Optional.empty());
+        var source = new OfflineSource(Map.of("root", disk), 0, () -> {});
+        try (var backup = Backup.begin(QemuLab.settings(dir, "copy", "BELAY_QEMU"), job, () -> source, queue, RemovalGuard.NONE, () -> {})) {
+            assertThat(backup.read()).asString().contains("waitingFor", "resyncs");
+            running.forEach(BulkQueue.Slot::close);
+            var lines = new ByteArrayOutputStream();
+            for (var line = backup.read(); line.length > 0; line = backup.read()) {
+                lines.write(line);
+            }
+            assertThat(lines.toByteArray()).asString().contains("\"bytes\":8192", "\"done\":true");
+        }
     }
 
     @ParameterizedTest

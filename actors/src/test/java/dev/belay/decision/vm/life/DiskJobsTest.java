@@ -102,7 +102,7 @@ class DiskJobsTest {
     void aVmLeavesUnhealthyHardwareAtOnce() {
         var failing = new Component(Component.Kind.MEMORY, "dimm0", Component.Health.FAILED, "errors");
         var now = Samples.context(Samples.view(ALPHA, I2, 8192).withComponents(List.of(failing)), Samples.view(BETA, I1, 4096));
-        assertThat(after(MIRRORED, now, HOLD, TICK)).isInstanceOf(VmState.GoingSolo.class);
+        assertThat(after(MIRRORED, now, HOLD, TICK)).isInstanceOf(VmState.Pairing.class);
     }
 
     @Test
