@@ -36,6 +36,9 @@ final class ImportBench implements Callable<Integer> {
     @Option(names = "--runs", description = "Default: 3")
     private int runs = 3;
 
+    @Option(names = "--snapshot", description = "Instead, compare a VMware disk that has a snapshot with its base alone")
+    private boolean snapshot;
+
     @Override
     public Integer call() throws IOException {
         try (var lab = Lab.up(LabOptions.of("importbench", 2, 1).boundToThisProcess())) {
@@ -48,6 +51,11 @@ final class ImportBench implements Callable<Integer> {
                             .jvm()
                             .orElseThrow();
             var source = Files.createDirectories(lab.sharedFolder().resolve("export"));
+            if (snapshot) {
+                writeRaw(source.resolve("base-flat.vmdk"));
+                System.out.println(SnapshotImportBench.run(source, runs, (vmx, name) -> timeImport(lab, server, vmx, name)));
+                return 0;
+            }
             System.err.printf("writing a VHDX with %d GiB of data%n", gib);
             var vhdx = writeDisk(source);
             var conf =
@@ -72,10 +80,8 @@ final class ImportBench implements Callable<Integer> {
                 Files.delete(copy);
                 var name = "vm" + run;
                 double before = Quiet.residentMib(node);
-                double imported = seconds(() -> importVm(lab, server, conf, name));
+                double imported = timeImport(lab, server, conf, name);
                 double after = Quiet.residentMib(node);
-                lab.delete("/api/v1/vms/" + name + "?force=true");
-                Directories.delete(lab.disks(server).resolve("imports"));
                 rows.add(
                         Stream.of(
                                         (double) run,
@@ -102,8 +108,14 @@ final class ImportBench implements Callable<Integer> {
         return 0;
     }
 
-    private Path writeDisk(Path directory) throws IOException {
-        var raw = directory.resolve("disk.raw");
+    private static double timeImport(Lab lab, String server, Path description, String name) throws IOException {
+        double seconds = seconds(() -> importVm(lab, server, description, name));
+        lab.delete("/api/v1/vms/" + name + "?force=true");
+        Directories.delete(lab.disks(server).resolve("imports"));
+        return seconds;
+    }
+
+    private void writeRaw(Path raw) throws IOException {
         var block = new byte[64 << 20];
         new Random(1).nextBytes(block);
         try (var out = Files.newOutputStream(raw)) {
@@ -111,6 +123,11 @@ final class ImportBench implements Callable<Integer> {
                 out.write(block);
             }
         }
+        }
+
+    private Path writeDisk(Path directory) throws IOException {
+        var raw = directory.resolve("disk.raw");
+        writeRaw(raw);
         var vhdx = directory.resolve("disk.vhdx");
         img("convert", "-f", "raw", "-O", "vhdx", raw.toString(), vhdx.toString());
         Files.delete(raw);

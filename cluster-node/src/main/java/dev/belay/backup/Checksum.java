@@ -8,7 +8,6 @@ import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
-import java.util.function.IntConsumer;
 import java.util.function.LongConsumer;
 
 /** Length and SHA-256 of a file. */
@@ -38,17 +37,5 @@ public record Checksum(long bytes, String sha256) {
     static LongConsumer bytesOf(long total, Consumer<ByteCount> progress) {
         var done = new AtomicLong();
         return block -> progress.accept(new ByteCount(done.addAndGet(block), total));
-    }
-
-    /** Turns block lengths into percentages of a total, each reported once. */
-    public static LongConsumer percentOf(long total, IntConsumer progress) {
-        var done = new AtomicLong();
-        long all = Math.max(1, total);
-        return block -> {
-            long now = done.addAndGet(block);
-            if (100 * now / all > 100 * (now - block) / all) {
-                progress.accept((int) Math.min(100, 100 * now / all));
-            }
-        };
     }
 }

@@ -120,7 +120,7 @@ final class ImageMaking implements GuestLine {
                         .enter(
                                 BulkQueue.Urgency.BACKGROUND,
                                 0,
-                                "the import of image '%s'".formatted(name),
+                                "imports",
                                 running -> {
                                     refuseUnwanted();
                                     news.waitingFor(running);

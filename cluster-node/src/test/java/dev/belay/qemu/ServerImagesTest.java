@@ -111,6 +111,18 @@ class ServerImagesTest {
     }
 
     @Test
+    void aLargeImageWaitsForOtherBulkWork() throws IOException {
+        TestProgram.write(settings.img(), Files.readString(settings.img()).replace("81920", "9000000000"));
+        var images = roomy();
+        try (var _ = images.bulk().enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
+                var _ = images.bulk().enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
+                var line = begin(images, file(""), this::admit)) {
+            assertThat(new String(line.read(), StandardCharsets.UTF_8)).contains("waitingFor", "resyncs");
+            assertNothingIsLeft();
+        }
+    }
+
+    @Test
     void aConversionEndsBeforeTheDiskIsFull() throws IOException {
         var line = begin(new ServerImages(settings, new BulkQueue(), this::room), file(""), this::admit);
 

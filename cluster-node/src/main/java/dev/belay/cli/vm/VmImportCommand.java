@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
         name = "import",
         customSynopsis = "belay vm import <path> [--name <name>] [options]",
         description = {
-            "Import a VM from Hyper-V, XenServer, XCP-ng, VMware, Proxmox or libvirt.",
+            "Import a VM from Hyper-V, XenServer, XCP-ng, VMware, Proxmox, oVirt or libvirt.",
             "Shut the source VM down first. Its files are never changed. The new VM is stopped and has level restart. Ctrl-C cancels the import and leaves nothing behind. For the export steps, see docs/migrate.md."
         },
         footer =

@@ -86,12 +86,11 @@ public final class Staging {
 
     /** Waits for the import's turn on this server, and then copies its disks. */
     public void copy(ImportPlan plan, Path directory, Monitor monitor, StepNews news) throws IOException {
-        var first = plan.vms().getFirst().spec();
         try (var _ =
                 bulk.enter(
                         BulkQueue.Urgency.BACKGROUND,
-                        first.priority(),
-                        "the import of '%s'".formatted(first.name()),
+                        plan.vms().getFirst().spec().priority(),
+                        "imports",
                         running -> {
                             monitor.check();
                             news.waitingFor(running);

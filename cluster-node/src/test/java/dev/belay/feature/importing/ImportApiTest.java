@@ -315,6 +315,15 @@ class ImportApiTest {
     }
 
     @Test
+    void shortRunsOfZerosDoNotBecomeHoles() throws IOException {
+        var conf = exports.write(Exports.Format.PROXMOX);
+        Files.writeString(conf.resolveSibling("vm-100-disk-0.raw"), ("x" + "\0".repeat(8191)).repeat(1536));
+        importing(conf);
+
+        shell("test $($img map -f raw %s | wc -l) -lt 20".formatted(staged().getFirst()));
+    }
+
+    @Test
     void anImportWaitsForOtherBulkWork() throws IOException {
         var conf = exports.write(Exports.Format.PROXMOX);
         CompletableFuture<String> answer;
