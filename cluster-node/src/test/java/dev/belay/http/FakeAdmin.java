@@ -204,7 +204,7 @@ public final class FakeAdmin
                     List.of());
     private Qemu ofBeta = QEMU;
     private Instant now = START;
-    private final BackupHistory history = new BackupHistory();
+    public final BackupHistory history = new BackupHistory();
     private final Singletons singletons = new Singletons();
 
     /** Alpha is the first node of a cluster that was founded without a list. */
@@ -234,6 +234,7 @@ public final class FakeAdmin
         }
         if (decision instanceof Accepted<?, ?>(var events, _)) {
             events.forEach(singletons::apply);
+            events.forEach(event -> history.apply(new JournalFeed.Entry(0, singleton.persistenceId(), 0, event)));
             if (isAccess) {
                 Stream.concat(by.stream(), events.stream())
                         .forEach(event -> feed.append(singleton.persistenceId(), event));

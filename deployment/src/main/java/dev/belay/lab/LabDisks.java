@@ -101,8 +101,11 @@ record LabDisks(Path lab) {
      * gets an empty file system on top, and Linux keeps that on top when the disk is mounted later.
      */
     String hideFrom(String node, List<String> servers) {
+        if (!Files.isDirectory(all()) || Files.exists(whyNone())) {
+            return "";
+        }
         return servers.stream()
-                .filter(server -> !server.equals(node) && Files.isDirectory(all()))
+                .filter(server -> !server.equals(node))
                 .map(server -> folder(server).toString().replace("'", "'\\''"))
                 .map("mkdir -p '%1$s'; mount -t tmpfs -o ro hidden '%1$s'\n"::formatted)
                 .collect(Collectors.joining());
