@@ -75,6 +75,9 @@ final class Goodbye {
     /** Marks maintenance mode as entered for a shutdown, to be ended by the next boot at latest. */
     private final Path begun;
 
+    /** The extra time that migrations got. It does not shorten the wait for other servers. */
+    private long extendedNanos;
+
     private Goodbye(
             ActorSystem<?> system,
             ServerName self,
@@ -180,7 +183,7 @@ final class Goodbye {
         if (heard && Files.exists(begun) && ask(new ServerInput.EndMaintenance())) {
             forget();
         }
-        keep(vote, IN_ALL.minusNanos(System.nanoTime() - start));
+        keep(vote, IN_ALL.minusNanos(System.nanoTime() - start - extendedNanos));
     }
 
     /** A shutdown cannot wait for backups, so their holds are released until the process exits. */
@@ -233,7 +236,9 @@ final class Goodbye {
                                 .isPresent();
                     };
             if (!Waiting.until(restart ? TO_RESTART : TO_MOVE, POLL_MILLIS, isSettled) && !restart) {
+                long since = System.nanoTime();
                 awaitAdvancingMigrations(isSettled);
+                extendedNanos = System.nanoTime() - since;
             }
             if (departures().filter(List::isEmpty).isPresent()) {
                 return;

@@ -14,12 +14,14 @@ import dev.belay.installed.InstalledVersions.Which;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import dev.belay.cli.common.WaitLimit;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -47,11 +49,10 @@ public final class UpdateCommand implements Callable<Integer> {
     @Option(
             names = "--timeout",
             paramLabel = "<seconds>",
-            defaultValue = "600",
             converter = Durations.Seconds.class,
             description =
-                    "Maximum time to wait for all VMs to be protected again. Default: ${DEFAULT-VALUE}")
-    private int timeout;
+                    "Maximum time to wait for all VMs to be protected again. Default: 600, extended to cover syncs")
+    private @Nullable Integer timeout;
 
     @Option(
             names = "--anyway",
@@ -180,7 +181,7 @@ public final class UpdateCommand implements Callable<Integer> {
                         node,
                         before.orElse(Map.of()),
                         System.nanoTime(),
-                        Duration.ofSeconds(timeout));
+                        new WaitLimit(timeout, 600));
         session.client()
                 .look("/servers")
                 .flatMap(nodes -> UpdateGuard.warning(nodes.body(), node))

@@ -4,6 +4,7 @@ import dev.belay.cli.client.ApiClient.Answer;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.Session;
+import dev.belay.cli.common.WaitLimit;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -20,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param start when the old process was told to end
  */
 record UpdateProgress(
-        Session session, String node, Map<String, VmStatus> before, long start, Duration patience) {
+        Session session, String node, Map<String, VmStatus> before, long start, WaitLimit limit) {
     private static final Duration PAUSE = Duration.ofMillis(100);
     private static final Duration SIGN_OF_LIFE = Duration.ofSeconds(10);
 
@@ -36,9 +37,9 @@ record UpdateProgress(
 
     void awaitNode(String release) throws InterruptedException {
         while (!isReady()) {
-            if (elapsed().compareTo(patience) >= 0) {
+            if (limit.isExceeded(elapsed(), false)) {
                 throw new CliException(
-                        "%s is still not ready after %d s.".formatted(node, patience.toSeconds()),
+                        "%s is still not ready after %d s.".formatted(node, limit.seconds()),
                         "Check the log: journalctl -u belay-node. To roll back: belay update --back");
             }
             Thread.sleep(PAUSE);
@@ -106,11 +107,15 @@ record UpdateProgress(
             if (now.isPresent() && lacking.isEmpty() && System.nanoTime() >= settled) {
                 return;
             }
-            if (elapsed().compareTo(patience) >= 0) {
+            // A cluster that is being updated may not report transfers yet.
+            boolean isSyncing =
+                    now.orElse(Map.of()).values().stream()
+                            .anyMatch(vm -> lacking.contains(vm.name()) && vm.percent() >= 0);
+            if (limit.isExceeded(elapsed(), isSyncing)) {
                 var vms = String.join(" and ", lacking) + (lacking.size() == 1 ? " is" : " are");
                 throw new CliException(
                         "Timed out after %d s: %s not protected yet."
-                                .formatted(patience.toSeconds(), vms),
+                                .formatted(limit.seconds(), vms),
                         "Recovery continues in the background. Do not update another node until belay vm list shows all VMs as PROTECTED.");
             }
             if (System.nanoTime() - told >= SIGN_OF_LIFE.toNanos()) {

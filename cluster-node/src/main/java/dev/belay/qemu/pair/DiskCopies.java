@@ -150,7 +150,8 @@ final class DiskCopies {
                                         .file(
                                                 manifest.spec().name(),
                                                 disk,
-                                                manifest.right().epoch())));
+                                                manifest.right().epoch()),
+                                checkAborted));
             }
             mirror(k);
             noted.filter(_ -> refilling.contains(k)).ifPresent(bitmap -> refill(k, bitmap));

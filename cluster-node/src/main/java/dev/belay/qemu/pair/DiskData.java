@@ -20,11 +20,11 @@ final class DiskData {
     }
 
     /** Blocks. A disk whose holes nobody tells counts as full. */
-    static DiskData of(Path leg) {
+    static DiskData of(Path leg, Runnable checkAborted) {
         long size = leg.toFile().length();
         long chunk = LegSums.chunk(size);
         try {
-            return new DiskData(chunk, SparseFile.data(leg, chunk));
+            return new DiskData(chunk, SparseFile.data(leg, chunk, checkAborted));
         } catch (IOException e) {
             var all = new BitSet();
             all.set(0, Math.toIntExact(Math.ceilDiv(size, chunk)));

@@ -25,7 +25,7 @@ class DiskDataTest {
                 file.write(new byte[(int) MIB]);
             }
         }
-        return DiskData.of(leg);
+        return DiskData.of(leg, () -> {});
     }
 
     @Test
