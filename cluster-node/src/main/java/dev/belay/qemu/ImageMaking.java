@@ -42,6 +42,9 @@ final class ImageMaking implements GuestLine {
     /** An installer ISO or a cloud image should not wait for hours behind backups. */
     private static final long QUEUED_FROM = 8L << 30;
 
+    /** If measuring a file takes longer, a lack of space is reported in the stream instead. */
+    private static final Duration RESPOND_WITHIN = Duration.ofSeconds(10);
+
     private final QemuSettings settings;
     private final ServerImages images;
     private final String name;
@@ -50,6 +53,7 @@ final class ImageMaking implements GuestLine {
     private final StepNews news = new StepNews();
     private final CountDownLatch heard = new CountDownLatch(1);
     private volatile boolean isUnwanted;
+    private boolean hasBegun;
 
     ImageMaking(
             QemuSettings settings,
@@ -82,21 +86,38 @@ final class ImageMaking implements GuestLine {
         var sources = new ImageSource(settings);
         var source = sources.look(file);
         var part = images.begin();
+        long started = System.nanoTime();
         try {
-            whenBegun.accept(this);
-            try {
-                awaitListener(listensWithin);
-                sources.refuseCutOff(source, _ -> refuseUnwanted());
-                long needed = sources.neededBytes(source, _ -> refuseUnwanted());
-                images.refuseWithoutRoom(needed);
-                admit(part, source, writeInTurn(source, needed, part));
-            } catch (IOException | RuntimeException e) {
-                log.warn("Could not create image '{}' from {}", name, file, e);
-                news.failed(String.valueOf(e.getMessage()));
+            long needed =
+                    sources.neededBytes(
+                            source,
+                            _ -> {
+                                refuseUnwanted();
+                                if (System.nanoTime() - started > RESPOND_WITHIN.toNanos()) {
+                                    begin(whenBegun);
+                                }
+                            });
+            images.refuseWithoutRoom(needed);
+            begin(whenBegun);
+            awaitListener(listensWithin);
+            sources.refuseCutOff(source, _ -> refuseUnwanted());
+            admit(part, source, writeInTurn(source, needed, part));
+        } catch (IOException | RuntimeException e) {
+            if (!hasBegun) {
+                throw e;
             }
+            log.warn("Could not create image '{}' from {}", name, file, e);
+            news.failed(String.valueOf(e.getMessage()));
         } finally {
             images.giveUp(part);
             news.end();
+        }
+    }
+
+    private void begin(Consumer<GuestLine> whenBegun) {
+        if (!hasBegun) {
+            hasBegun = true;
+            whenBegun.accept(this);
         }
     }
 

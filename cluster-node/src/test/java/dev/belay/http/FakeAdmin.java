@@ -167,6 +167,9 @@ public final class FakeAdmin
     public final AtomicInteger lost = new AtomicInteger();
 
     public volatile int version = ClusterVersion.FIRST;
+
+    /** Whether features of later versions are refused. */
+    public volatile boolean isUpdating;
     public volatile boolean betaIsOld;
     volatile boolean broken;
     public volatile boolean cutOff;
@@ -829,7 +832,7 @@ public final class FakeAdmin
 
     @Override
     public Optional<String> versionRefusal(int needed) {
-        return Optional.empty();
+        return Optional.of("beta has an older release").filter(_ -> isUpdating && needed > version);
     }
 
     public ApiContext context(Limits limits, Endpoint endpoint) {

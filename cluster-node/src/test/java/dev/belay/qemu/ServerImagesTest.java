@@ -123,6 +123,16 @@ class ServerImagesTest {
     }
 
     @Test
+    void anImageThatDoesNotFitIsRefusedBeforeTheStreamBegins() {
+        var full = new ServerImages(settings, new BulkQueue(), _ -> 0);
+
+        assertThatThrownBy(() -> begin(full, file(""), this::admit))
+                .hasMessageContaining("Free up space");
+
+        assertNothingIsLeft();
+    }
+
+    @Test
     void aConversionEndsBeforeTheDiskIsFull() throws IOException {
         var line = begin(new ServerImages(settings, new BulkQueue(), this::room), file(""), this::admit);
 

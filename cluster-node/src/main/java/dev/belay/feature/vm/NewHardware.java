@@ -7,6 +7,7 @@ import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.vm.fit.CommonCpuFlags;
 import dev.belay.decision.vm.fit.DeviceIdentity;
 import dev.belay.http.Problem;
+import dev.belay.http.ProblemException;
 import dev.belay.http.RequestBody;
 import dev.belay.input.Addresses;
 import dev.belay.model.BootOrder;
@@ -23,6 +24,7 @@ import java.util.UUID;
 /** Chooses the virtual hardware that a request leaves open. */
 record NewHardware(ClusterReader reader) {
     private static final int SINCE = 3;
+    private static final int SLOTS_SINCE = 4;
 
     /** During an update, a new VM gets only what older nodes know. */
     VmSpec forNewVm(VmSpec spec) {
@@ -68,6 +70,21 @@ record NewHardware(ClusterReader reader) {
             throw RequestBody.invalid(Problem.Code.INVALID_SPEC, faults);
         }
         return spec;
+    }
+
+    /** During an update, such a specification cannot even be sent to a server for checking. */
+    void requireSupported(VmSpec spec) {
+        if (spec.slots().isEmpty() && spec.bootOrder().isEmpty() && spec.hardware().flags().isEmpty()) {
+            return;
+        }
+        reader.versionRefusal(SLOTS_SINCE)
+                .ifPresent(why -> {
+                    throw new ProblemException(
+                            Problem.Code.CONFLICT,
+                            "Cannot store the VM's device slots, boot order or CPU flags yet: %s.%s"
+                                    .formatted(why, VmResource.UNCHANGED),
+                            "Try again when the update is final.");
+                });
     }
 
     CommonCpuFlags flags(VmSpec spec) {

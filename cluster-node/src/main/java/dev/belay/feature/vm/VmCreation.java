@@ -266,6 +266,7 @@ record VmCreation(
      */
     CompletionStage<Make> examine(VmSpec spec, VmSpec needed, List<VmSpec> together) {
         refuseConflicts(spec, together);
+        new NewHardware(reader).requireSupported(spec);
         return answered(queries.check(needed))
                 .thenApply(answers -> {
                     servers.refuseIfNoneFits(spec, answers);

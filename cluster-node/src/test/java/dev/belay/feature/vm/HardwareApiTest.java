@@ -3,6 +3,7 @@ package dev.belay.feature.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.http.TestNode;
 import dev.belay.input.Addresses;
@@ -13,7 +14,9 @@ import dev.belay.model.GuestSystem;
 import dev.belay.model.Hardware;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.qemu.host.StoredJson;
 import dev.belay.spec.SpecFields;
+import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
@@ -185,6 +188,31 @@ class HardwareApiTest {
         assertThat(node.admin.vms().getFirst().vm().spec()).isEqualTo(before);
         assertThat(startFrom("rescue").raw().body()).contains("must be stopped");
         assertThat(node.send("PATCH", WEB, "application/yaml", "bootOrder: [root]").raw().body()).contains("stopped to change its boot order");
+    }
+
+    @Test
+    void duringAnUpdateOnlyChangesThatNeedAStoredSlotAreRefused() {
+        node.admin.version = 3;
+        node.admin.isUpdating = true;
+        create(", nics: [{bridge: br0}]");
+
+        assertThat(send("PUT", WEB, ", nics: [{bridge: br0}, {bridge: br1}]").status()).isEqualTo(202);
+        var refused = send("PUT", WEB, ", nics: [{bridge: br1}]");
+
+        assertThat(refused.status()).isEqualTo(409);
+        assertThat(refused.raw().body()).contains("device slots", "update is final");
+        assertThat(send("PUT", WEB, ", nics: [{bridge: br0}]").status()).isEqualTo(202);
+    }
+
+    @Test
+    void aSpecificationInAnOlderManifestHasNoSlotsOrFlags() throws IOException {
+        create("");
+        var spec = node.admin.vms().getFirst().vm().spec();
+        ObjectNode stored = StoredJson.MAPPER.valueToTree(spec);
+        stored.remove(List.of("slots", "bootOrder", "bootOnce"));
+        stored.withObjectProperty("hardware").remove("cpuFlags");
+
+        assertThat(StoredJson.MAPPER.readValue(stored.toString(), VmSpec.class)).isEqualTo(spec);
     }
 
     private TestNode.Answer startFrom(String drive) {
