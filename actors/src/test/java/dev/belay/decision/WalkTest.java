@@ -30,6 +30,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.Desired;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
+import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmSpec;
@@ -60,6 +61,9 @@ class WalkTest {
 
     /** So many more, with reverts and growing disks. */
     private static final int REVERTING = 400;
+
+    /** Walks from this seed on also have disk jobs, and undo reverts. */
+    private static final int FIRST_WITH_JOBS = 10_000;
 
     private static final int STEPS = 200;
     private static final int CALM_STEPS = 150;
@@ -114,6 +118,32 @@ class WalkTest {
                 .allMatch(state -> taken.contains("%1$s -RevertRequested-> %1$s".formatted(state)));
     }
 
+    @Test
+    void changesThatWaitForADiskJobSurviveFailures() {
+        var taken = new TreeSet<String>();
+        LongStream.range(0, Long.getLong("walks", 200)).forEach(k -> walkVm(FIRST_WITH_JOBS + 2 * k + 1, taken));
+
+        assertThat(List.of("Running", "Pairing", "Copying", "Lockstep", "GoingSolo"))
+                .allMatch(state -> taken.contains("%1$s -DiskJobBegan-> %1$s".formatted(state)));
+    }
+
+    private static VmInput anyJobOrUndo(RandomGenerator random, VmState.Present state) {
+        var vm = state.vm();
+        if (state instanceof VmState.Stopped && !vm.past().kept().isEmpty()) {
+            return new VmInput.UndoRevert(vm.spec(), vm.spec(), vm.past().kept().getFirst());
+        }
+        if (!vm.jobs().isEmpty()) {
+            return random.nextBoolean() ? new VmInput.Stop(false) : new VmInput.DiskJobOver(vm.jobs().getFirst());
+        }
+        return Rights.secondary(state)
+                .filter(_ -> random.nextBoolean())
+                .or(() -> Rights.right(state))
+                // A job can only have begun on an instance that has started.
+                .filter(_ -> !(state instanceof VmState.Starting))
+                .<VmInput>map(copy -> new VmInput.HoldDisks(new DiskJob(DiskJob.Kind.BACKUP, copy, AT)))
+                .orElseGet(VmInput.Start::new);
+    }
+
     private static VmInput anyDiskChange(RandomGenerator random, VmSpec now) {
         var disk = now.disks().getFirst();
         return random.nextBoolean()
@@ -166,7 +196,13 @@ class WalkTest {
                     && random.nextInt(25) == 0) {
                 input = anyDiskChange(random, present.vm().spec());
             }
+            if (seed >= FIRST_WITH_JOBS && state instanceof VmState.Present present && random.nextInt(6) == 0) {
+                input = anyJobOrUndo(random, present);
+            }
             state = take(state, anyView(random), input, history, taken);
+        }
+        while (state instanceof VmState.Present present && !present.vm().jobs().isEmpty()) {
+            state = take(state, Samples.BOTH, new VmInput.DiskJobOver(present.vm().jobs().getFirst()), history, taken);
         }
         for (int step = 0; step < CALM_STEPS && !isDone(state); step++) {
             state = take(state, Samples.BOTH, answer(state), history, taken);
@@ -192,6 +228,12 @@ class WalkTest {
                             .formatted(
                                     Samples.name(state), Samples.name(event), Samples.name(next)));
             assertThat(VmLife.last(state).isAfter(VmLife.last(next))).isFalse();
+            if (event instanceof VmEvent.PairGranted && next instanceof VmState.Copying copying && copying.purpose() == PairPurpose.LOCKSTEP) {
+                assertThat(copying.vm().spec().level()).as("lockstep after %s", state).isEqualTo(dev.belay.model.Level.SYSTEM);
+            }
+            if (event instanceof VmEvent.RightGranted) {
+                assertThat(VmLife.vm(next).isWanted()).as("a start after %s", input).isTrue();
+            }
             state = next;
         }
         history.addAll(accepted.events());
@@ -237,7 +279,7 @@ class WalkTest {
             case VmState.Running s when !lives(s.right()) -> lost(s.right());
             case VmState.Running s when s.vm().mirror().filter(m -> !lives(m)).isPresent() ->
                     lost(s.vm().mirror().get());
-            case VmState.Running s when s.vm().mirror().isPresent() -> new VmInput.Tick();
+            case VmState.Running s when s.vm().mirror().isPresent() || !s.vm().isWanted() -> new VmInput.Tick();
             case VmState.Running s when s.vm().isGrowing() ->
                     new VmInput.DisksGrown(s.right(), s.vm().spec().disks());
             case VmState.Running s -> new VmInput.BackOffOver(s.vm().epoch());

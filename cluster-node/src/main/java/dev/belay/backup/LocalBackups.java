@@ -1,5 +1,8 @@
 package dev.belay.backup;
 
+import java.util.function.Consumer;
+import java.util.Optional;
+import dev.belay.os.Waiting;
 import dev.belay.input.ProgressJob;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.VmName;
@@ -26,7 +29,21 @@ public final class LocalBackups implements BackupStore {
     /** Storage that hangs must not collect threads. */
     private final Semaphore threads = new Semaphore(8);
 
+    private final Admission admission;
     private volatile RemovalGuard guard = RemovalGuard.NONE;
+
+    /** Runs work on this many bytes once the server has capacity for it. */
+    public interface Admission {
+        void run(long bytes, Consumer<String> whileWaiting, Waiting.Step work) throws IOException;
+    }
+
+    public LocalBackups() {
+        this((_, _, work) -> work.take());
+    }
+
+    public LocalBackups(Admission admission) {
+        this.admission = admission;
+    }
 
     @Override
     public void guardWith(RemovalGuard guard) {
@@ -90,14 +107,7 @@ public final class LocalBackups implements BackupStore {
                 new ProgressJob(
                         "verify " + backup.name(),
                         job -> {
-                            var found = Verification.of(backup, read -> job.bytes(read.done(), read.total()));
-                            if (!found.problems().isEmpty()) {
-                                throw new IOException(
-                                        "%s is damaged: %s. Nothing was changed."
-                                                .formatted(
-                                                        backup.name(),
-                                                        String.join("; ", found.problems())));
-                            }
+                            admission.run(backup.restoredBytes(), job::waitingFor, () -> requireIntact(backup, job));
                             job.tell(
                                     Map.of(
                                             "done",
@@ -109,6 +119,17 @@ public final class LocalBackups implements BackupStore {
                                                     backup.specification().orElseThrow(),
                                                     backup.path())));
                         }));
+    }
+
+    /** Reads on another thread, so that a hung mount cannot keep its place in the queue. */
+    private static void requireIntact(BackupDirectory backup, ProgressJob job) throws IOException {
+        try (var check = new BackgroundCheck(progress ->
+                Optional.of(String.join("; ", Verification.of(backup, progress).problems())).filter(text -> !text.isEmpty()))) {
+            var damage = check.await(read -> job.bytes(read.done(), read.total()));
+            if (damage.isPresent()) {
+                throw new IOException("%s is damaged: %s. Nothing was changed.".formatted(backup.name(), damage.get()));
+            }
+        }
     }
 
     @Override

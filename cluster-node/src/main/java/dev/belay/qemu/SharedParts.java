@@ -60,7 +60,7 @@ record SharedParts(
                 new QemuFolders(installation, others, replicas, clusterVersion),
                 ConcurrentHashMap.newKeySet(),
                 ConcurrentHashMap.newKeySet(),
-                new LocalBackups(),
+                new LocalBackups(StartCopy.admission(bulk, 0, "backup verifications")),
                 new ServerImages(settings, bulk),
                 new Confinement(settings, clusterVersion),
                 clusterVersion);

@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.backup.LocalBackups;
 import dev.belay.decision.Past;
 import dev.belay.decision.cluster.Transfer;
 import dev.belay.model.ByteCount;
@@ -58,14 +59,25 @@ final class StartCopy implements CopyWatch {
 
     @Override
     public void whenAdmitted(long bytes, Waiting.Step copy) throws IOException {
-        if (!mayWait || bytes < QUEUED_FROM) {
+        if (mayWait) {
+            admission(queue, spec.priority(), "disk copies").run(bytes, this::waitFor, copy);
+        } else {
             copy.take();
+        }
+    }
+
+    /** Queues large work that a VM needs in order to start. */
+    static LocalBackups.Admission admission(BulkQueue queue, int priority, String name) {
+        return (bytes, whileWaiting, work) -> {
+        if (bytes < QUEUED_FROM) {
+            work.take();
             return;
         }
 
-        try (var _ = queue.enter(BulkQueue.Urgency.START, spec.priority(), "disk copies", this::waitFor)) {
-            copy.take();
+        try (var _ = queue.enter(BulkQueue.Urgency.START, priority, name, whileWaiting)) {
+            work.take();
         }
+        };
     }
 
     private void waitFor(String others) {

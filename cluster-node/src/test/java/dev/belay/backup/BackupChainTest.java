@@ -3,6 +3,7 @@ package dev.belay.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.ByteArrayOutputStream;
 import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -77,6 +78,25 @@ class BackupChainTest {
                 .contains("web-1");
         assertThat(save(3, 0)).get().asString().contains("web-1", "full backup");
         assertThat(backup(3).parent()).isEmpty();
+    }
+
+    @Test
+    void aVerificationReportsItsWaitAndThenTheDamage() throws IOException {
+        save(1, 0);
+        Files.writeString(backup(1).path().resolve("root.qcow2"), "x", StandardOpenOption.APPEND);
+        var store = new LocalBackups((_, whileWaiting, work) -> {
+            whileWaiting.accept("disk copies");
+            work.take();
+        });
+
+        var lines = new ByteArrayOutputStream();
+        try (var job = store.verify(backup(1).path().toString()).toCompletableFuture().join()) {
+            for (var line = job.read(); line.length > 0; line = job.read()) {
+                lines.write(line);
+            }
+        }
+
+        assertThat(lines.toByteArray()).asString().containsSubsequence("disk copies", "web-1 is damaged");
     }
 
     @Test
