@@ -85,7 +85,7 @@ record AdoptedVm(Cluster cluster, String name, Guest guest) {
     void migrate() {
         var from = cluster.server(name);
         var to = cluster.other(from);
-        var answers = new StringBuffer();
+        var answers = new StringBuilder();
         client().goesOn(() -> {
             var isDone = new AtomicBoolean();
             var resumes =

@@ -22,6 +22,7 @@ import java.util.function.BiFunction;
  * Hashes large files with the system's OpenSSL. The JDK uses the CPU's SHA instructions only with
  * the optimizing compiler, which Belay turns off to save memory.
  */
+@SuppressWarnings("restricted") // The launcher enables native access.
 public final class NativeDigest extends MessageDigest {
     private static final int MAX_DIGEST_BYTES = 64;
     private static final int BUFFER_BYTES = 64 * 1024;

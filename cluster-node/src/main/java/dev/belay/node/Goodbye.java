@@ -191,7 +191,8 @@ final class Goodbye {
         do {
             for (var replica : hypervisor.replicas().running()) {
                 var name = replica.right().vm();
-                if (model.vms().get(name) instanceof VmState.Present state) {
+                var state = model.vms().get(name);
+if (state != null) {
                     var entity = ClusterSharding.get(system).entityRefFor(VmEntity.KEY, name.value());
                     state.vm().jobs().forEach(job -> entity.tell(new VmEntity.News(new VmInput.DiskJobOver(job))));
                 }

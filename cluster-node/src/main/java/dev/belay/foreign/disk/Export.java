@@ -171,7 +171,12 @@ final class Export {
             return whole.stream().toList();
         }
         var chunks = new ArrayList<Slice>();
-        while (find(String.format(Locale.ROOT, "%s.%09d", reference, chunks.size())).orElse(null) instanceof Slice chunk) {
+        while (true) {
+            var next = find(String.format(Locale.ROOT, "%s.%09d", reference, chunks.size()));
+            if (next.isEmpty()) {
+                break;
+            }
+            var chunk = next.get();
             if (!chunks.isEmpty() && new String(chunk.head(4), StandardCharsets.ISO_8859_1).equals("KDMV")) {
                 throw new ImportException(
                         "%s is a disk of its own, not a chunk.".formatted(chunk.name()),

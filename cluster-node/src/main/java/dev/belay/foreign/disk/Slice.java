@@ -54,6 +54,7 @@ record Slice(String name, Path file, long offset, long length, boolean isMember,
     }
 
     /** Reads the parts as one stream, and keeps only one of them open. */
+    @SuppressWarnings("JdkObsolete") // SequenceInputStream requires an Enumeration.
     static InputStream join(List<Slice> parts) {
         var remaining = parts.iterator();
         return new SequenceInputStream(

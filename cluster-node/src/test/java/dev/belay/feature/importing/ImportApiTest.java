@@ -186,8 +186,8 @@ class ImportApiTest {
     }
 
     private String importing(Path path, String disk, String file) {
-        var more = ", \"networks\": [\"br0\"], \"disks\": [\"%s=%s\"]";
-        return send("", path, more.formatted(disk, exports.directory().resolve(file))).raw().body();
+        var more = ", \"networks\": [\"br0\"], \"disks\": [\"%s=%s\"]".formatted(disk, exports.directory().resolve(file));
+        return send("", path, more).raw().body();
     }
 
     private void shell(String script) {
