@@ -46,8 +46,8 @@ final class Goodbye {
     /** These timeouts must add up to less than the minimum of {@link ShutdownLimit}. */
     private static final Duration TO_MOVE = Duration.ofSeconds(90);
 
-    /** Migrations get more time until none has advanced for this long. */
-    private static final Duration STALLED = Duration.ofSeconds(30);
+    /** After that, the wait goes on while any migration runs. One that stalls fails by itself. */
+    private static final Duration MIGRATION_CHECK = Duration.ofSeconds(30);
 
     /** A freshly booted server needs a few seconds to report which VMs it can accept. */
     private static final Duration TO_HEAR_OF_OTHERS = Duration.ofSeconds(15);
@@ -251,15 +251,13 @@ if (state != null) {
     private void awaitAdvancingMigrations(BooleanSupplier isSettled) {
         long end = System.nanoTime() + ShutdownLimit.ofThisMachine().extension().toNanos();
         BooleanSupplier isOver = () -> System.nanoTime() - end >= 0 || isSettled.getAsBoolean();
-        var before = hypervisor.look().transfers();
-        while (!Waiting.until(STALLED, POLL_MILLIS, isOver)) {
+        while (!Waiting.until(MIGRATION_CHECK, POLL_MILLIS, isOver)) {
             var now = hypervisor.look().transfers();
-            if (now.equals(before)) {
+            if (now.isEmpty()) {
                 return;
             }
             now.forEach((vm, transfer) ->
                     LOG.warn("delaying shutdown while {} migrates.{}", vm, transfer.sentence()));
-            before = now;
         }
     }
 
