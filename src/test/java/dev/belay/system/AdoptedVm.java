@@ -91,7 +91,11 @@ record AdoptedVm(Cluster cluster, String name, Guest guest) {
             var resumes =
                     CompletableFuture.runAsync(() -> {
                         while (!isDone.get()) {
-                            answers.append(on(from).attempt("yes resume %s | head -n 2000 | virsh 2>&1 | grep -oE 'already running|resumed|not finalized|still in use' | uniq".formatted(name)).output());
+                            answers.append(
+                                    on(from).attempt(
+                                                    "yes resume %s | head -n 2000 | virsh 2>&1 | grep -oE 'already running|resumed|not finalized|still in use' | uniq"
+                                                            .formatted(name))
+                                            .output());
                         }
                     });
             try {
@@ -104,7 +108,9 @@ record AdoptedVm(Cluster cluster, String name, Guest guest) {
         });
         awaitProtected();
         // Dropping the mirror may pause the guest earlier, when resuming it is harmless.
-        assertThat(answers).contains("already running").doesNotContainPattern("(?s)(not finalized|still in use).*resumed");
+        assertThat(answers)
+                .contains("already running")
+                .doesNotContainPattern("(?s)(not finalized|still in use).*resumed");
         assertThat(virsh(to, "domstate")).isEqualTo("running");
     }
 
@@ -134,7 +140,8 @@ record AdoptedVm(Cluster cluster, String name, Guest guest) {
         var files = "/var/lib/libvirt/belay/" + virsh("alpha", "domuuid");
         belay("alpha", "stop --wait");
         cluster.delete(name);
-        await().atMost(Cluster.PATIENCE).until(() -> on("alpha").attempt("test ! -e " + files + ".claim").ok());
+        await().atMost(Cluster.PATIENCE)
+                .until(() -> on("alpha").attempt("test ! -e " + files + ".claim").ok());
         on("alpha").run("virsh define " + files + ".removed.xml");
     }
 

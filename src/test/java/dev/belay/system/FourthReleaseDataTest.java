@@ -58,7 +58,8 @@ class FourthReleaseDataTest extends ReleasedCluster {
     @Test
     void itListsTheSameBackupsSnapshotsAndDisks() {
         awaitThat(() -> assertHolds(get("/api/v1/backups"), STORED.json("backups.json")));
-        awaitThat(() -> assertHolds(get("/api/v1/vms/web/backups"), STORED.json("backups-web.json")));
+        awaitThat(
+                () -> assertHolds(get("/api/v1/vms/web/backups"), STORED.json("backups-web.json")));
         // In the recorded lab, alpha could also read bravo's disk.
         var twin = STORED.json("backups-twin.json");
         ((ObjectNode) twin.path(0)).putArray("servers").add("bravo");

@@ -33,15 +33,34 @@ class ImportTest {
         random.nextBytes(base);
         Files.write(directory.resolve("base-flat.vmdk"), base);
         EsxiSnapshot.base(directory, base.length);
-        EsxiSnapshot.VMFS_SPARSE.write(directory, "base", base.length, EsxiSnapshot.changes(random, base.length, 3000));
+        EsxiSnapshot.VMFS_SPARSE.write(
+                directory, "base", base.length, EsxiSnapshot.changes(random, base.length, 3000));
         // More than 4096 grains use both parts of a grain's number.
-        var vmx = EsxiSnapshot.SE_SPARSE.write(directory, "vmfsSparse", base.length, EsxiSnapshot.changes(random, base.length, 4500));
+        var vmx =
+                EsxiSnapshot.SE_SPARSE.write(
+                        directory,
+                        "vmfsSparse",
+                        base.length,
+                        EsxiSnapshot.changes(random, base.length, 4500));
 
-        Script.run("../../belay", "vm", "import", vmx.toString(), "--name", "esxi", "--lab", LAB.lab().name());
+        Script.run(
+                "../../belay",
+                "vm",
+                "import",
+                vmx.toString(),
+                "--name",
+                "esxi",
+                "--lab",
+                LAB.lab().name());
 
         try {
             var imported = cluster.vm("esxi").at("/disks/0/path").asText();
-            assertThat(Script.run(System.getenv("BELAY_QEMU_IMG"), "compare", directory.resolve("seSparse.vmdk").toString(), imported))
+            assertThat(
+                            Script.run(
+                                    System.getenv("BELAY_QEMU_IMG"),
+                                    "compare",
+                                    directory.resolve("seSparse.vmdk").toString(),
+                                    imported))
                     .contains("identical");
         } finally {
             cluster.delete("esxi");

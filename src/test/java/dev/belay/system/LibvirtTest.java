@@ -45,9 +45,14 @@ class LibvirtTest {
         vm.shutDownInLibvirt("alpha");
 
         // The state's header then demands a newer libtpms.
-        var state = "/var/lib/libvirt/swtpm/%s/tpm2/tpm2-00.permall".formatted(vm.virsh("alpha", "domuuid"));
-        alpha.run("cp %1$s /tmp/tpm; printf '\\11' | dd of=%1$s bs=1 seek=23 conv=notrunc".formatted(state));
-        assertThat(vm.refusal("alpha", "adopt --mirror --check")).contains("cannot load the TPM state", "version");
+        var state =
+                "/var/lib/libvirt/swtpm/%s/tpm2/tpm2-00.permall"
+                        .formatted(vm.virsh("alpha", "domuuid"));
+        alpha.run(
+                "cp %1$s /tmp/tpm; printf '\\11' | dd of=%1$s bs=1 seek=23 conv=notrunc"
+                        .formatted(state));
+        assertThat(vm.refusal("alpha", "adopt --mirror --check"))
+                .contains("cannot load the TPM state", "version");
         alpha.run("cp /tmp/tpm " + state);
 
         vm.belay("alpha", "adopt --mirror");
@@ -66,8 +71,10 @@ class LibvirtTest {
 
         var lines = vm.guest().lines();
         vm.deleteAndDefine();
-        assertThat(vm.refusal("alpha", "adopt --mirror --name other")).contains("'web' left", "--with-old-disks=e");
-        assertThat(vm.belay("alpha", "adopt --mirror --with-original-disks --check")).contains("can be adopted");
+        assertThat(vm.refusal("alpha", "adopt --mirror --name other"))
+                .contains("'web' left", "--with-old-disks=e");
+        assertThat(vm.belay("alpha", "adopt --mirror --with-original-disks --check"))
+                .contains("can be adopted");
         vm.belay("alpha", "adopt --with-old-disks --mirror");
         vm.start();
         assertThat(vm.guest().lines()).isEqualTo(lines);
@@ -179,13 +186,22 @@ class LibvirtTest {
                 chmod +x /etc/libvirt/hooks/qemu /usr/bin/limited-qemu
                 """);
         try {
-            var vm = AdoptedVm.install(cluster, "erp", LAB.lab().sharedFolder(), "--xml ./devices/emulator=/usr/bin/limited-qemu");
+            var vm =
+                    AdoptedVm.install(
+                            cluster,
+                            "erp",
+                            LAB.lab().sharedFolder(),
+                            "--xml ./devices/emulator=/usr/bin/limited-qemu");
             vm.on("bravo").run("ln -s qemu-system-x86_64 /usr/bin/limited-qemu");
-            assertThat(vm.belay("alpha", "adopt --check")).contains("hook /etc/libvirt/hooks/qemu ");
-            assertThat(vm.refusal("alpha", "adopt --mirror")).contains("'quorum'", "belay vm import");
+            assertThat(vm.belay("alpha", "adopt --check"))
+                    .contains("hook /etc/libvirt/hooks/qemu ");
+            assertThat(vm.refusal("alpha", "adopt --mirror"))
+                    .contains("'quorum'", "belay vm import");
 
             vm.belay("alpha", "adopt");
-            assertThat(alpha.run("cat /tmp/hook-erp")).contains("trial prepare", "trial release").doesNotContain("real");
+            assertThat(alpha.run("cat /tmp/hook-erp"))
+                    .contains("trial prepare", "trial release")
+                    .doesNotContain("real");
             cluster.delete("erp");
         } finally {
             alpha.run("rm /etc/libvirt/hooks/qemu");

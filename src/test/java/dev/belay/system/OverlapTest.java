@@ -23,7 +23,10 @@ class OverlapTest {
     private static final Path GATE = Path.of("target/overlap/closed").toAbsolutePath();
 
     @RegisterExtension
-    static final LabExtension LAB = new LabExtension("overlap", options -> options.withEnvironment(Map.of("BELAY_QEMU_IMG", gatedQemuImg())));
+    static final LabExtension LAB =
+            new LabExtension(
+                    "overlap",
+                    options -> options.withEnvironment(Map.of("BELAY_QEMU_IMG", gatedQemuImg())));
 
     private final Lab lab = LAB.lab();
     private final Cluster cluster = new Cluster(lab);
@@ -32,12 +35,15 @@ class OverlapTest {
         try {
             var directory = Files.createDirectories(GATE.resolveSibling(""));
             Files.deleteIfExists(GATE);
-            Script.standIn(directory, "qemu-img",
+            Script.standIn(
+                    directory,
+                    "qemu-img",
                     """
                     #!/bin/sh
                     case $1 in convert | rebase) while [ -e '%s' ]; do sleep 0.05; done ;; esac
                     exec '%s' "$@"
-                    """.formatted(GATE, System.getenv("BELAY_QEMU_IMG")));
+                    """
+                            .formatted(GATE, System.getenv("BELAY_QEMU_IMG")));
             return directory.resolve("qemu-img").toString();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -55,7 +61,8 @@ class OverlapTest {
         lab.post("/api/v1/vms/web/move?to=" + target);
         assertThat(cluster.vm("web").at("/transfer/waitingFor").asText()).contains("snapshot");
         for (var job : List.of("verify", "backup?to=" + lab.sharedFolder())) {
-            assertThat(Api.call(lab, "POST", "/api/v1/vms/web/" + job, "").detail()).contains("migration of VM 'web'");
+            assertThat(Api.call(lab, "POST", "/api/v1/vms/web/" + job, "").detail())
+                    .contains("migration of VM 'web'");
         }
         finish();
         until(() -> cluster.server("web").equals(target));

@@ -14,7 +14,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** A slow link stands in for guests with much memory. */
 @Tag("failover")
 class SlowEvacuationTest {
-    @RegisterExtension static final LabExtension LAB = new LabExtension("slowevac", options -> options);
+    @RegisterExtension
+    static final LabExtension LAB = new LabExtension("slowevac", options -> options);
 
     @Test
     void aShutdownWaitsWhileAMigrationAdvances() {
@@ -28,7 +29,8 @@ class SlowEvacuationTest {
         var shutdown = CompletableFuture.runAsync(() -> lab.shutDown(server));
         await().atMost(Duration.ofMinutes(5))
                 .failFast(shutdown::isDone)
-                .until(() -> Files.readString(lab.log(server)).contains("while web migrates. Done"));
+                .until(() ->
+                        Files.readString(lab.log(server)).contains("while web migrates. Done"));
         lab.heal(server);
         shutdown.join();
 

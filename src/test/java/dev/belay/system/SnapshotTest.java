@@ -174,7 +174,8 @@ class SnapshotTest {
 
         api("PUT", "/backup-pins/test?folder=" + increment);
         backUp(target);
-        assertThat(api("DELETE", "/vms/data/backups/" + increment.getFileName()).toString()).contains("still needs");
+        assertThat(api("DELETE", "/vms/data/backups/" + increment.getFileName()).toString())
+                .contains("still needs");
         assertThat(full).as("the pinned increment needs it").exists();
         api("DELETE", "/backup-pins/test");
         backUp(target);
@@ -208,7 +209,9 @@ class SnapshotTest {
         lab.kill(holder);
         assertThat(belay("vm snapshots undo")).contains("pre", "unavailable", holder);
         assertThat(api("POST", "/vms/undo/snapshots?as=pre").toString()).contains("already has");
-        await().atMost(Cluster.PATIENCE).ignoreExceptions().until(() -> belay("vm revert undo --undo").contains("again"));
+        await().atMost(Cluster.PATIENCE)
+                .ignoreExceptions()
+                .until(() -> belay("vm revert undo --undo").contains("again"));
         start("undo", guest);
         assertThat(guest.lines()).isEqualTo(2);
 
@@ -229,7 +232,11 @@ class SnapshotTest {
 
     private String addExtraDisk() {
         var spec = (ObjectNode) cluster.vm("undo");
-        spec.withArray("disks").addObject().put("name", "extra").put("kind", "mirrored").put("sizeMiB", 8);
+        spec.withArray("disks")
+                .addObject()
+                .put("name", "extra")
+                .put("kind", "mirrored")
+                .put("sizeMiB", 8);
         var answer = Api.call(lab, "PUT", "/api/v1/vms/undo", spec.toString());
         assertThat(answer.status()).as(answer.detail()).isEqualTo(202);
         return answer.body().path("warnings").toString();

@@ -194,7 +194,11 @@ class WorkingDayTest {
         assertThat(cluster.vm("old").path("nics")).isEmpty();
 
         var iso = Files.write(directory.resolve("rescue.iso"), new byte[1 << 20]);
-        Api.call(LAB.lab(), "PUT", "/api/v1/vms/old/cdroms/cd1", "{\"image\": \"%s\"}".formatted(iso));
+        Api.call(
+                LAB.lab(),
+                "PUT",
+                "/api/v1/vms/old/cdroms/cd1",
+                "{\"image\": \"%s\"}".formatted(iso));
         browser.order("Boot once");
         browser.awaitText("h1", "is protected");
     }

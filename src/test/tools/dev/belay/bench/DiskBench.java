@@ -47,7 +47,10 @@ final class DiskBench implements Callable<Integer> {
             description = "Amounts of data for the power cuts (default: ${DEFAULT-VALUE}).")
     private List<Integer> gib = List.of();
 
-    @Option(names = "--only", paramLabel = "io|resync|holes|heap", description = "Run only this part.")
+    @Option(
+            names = "--only",
+            paramLabel = "io|resync|holes|heap",
+            description = "Run only this part.")
     private String only = "";
 
     @Option(names = "--json", description = "Print the results as JSON.")

@@ -45,15 +45,18 @@ public enum EsxiSnapshot {
         return describe(directory, "base", "vmfs", "parentCID=ffffffff", size, "base-flat.vmdk");
     }
 
-    private static Path describe(Path directory, String name, String kind, String parent, long size, String data)
+    private static Path describe(
+            Path directory, String name, String kind, String parent, long size, String data)
             throws IOException {
         Files.writeString(
                 directory.resolve(name + ".vmdk"),
                 "# Disk DescriptorFile\nversion=1\nCID=1\n%s\ncreateType=\"%s\"\nRW %d %s \"%s\"\n"
-                        .formatted(parent, kind, size / SECTOR, kind.toUpperCase(Locale.ROOT), data));
+                        .formatted(
+                                parent, kind, size / SECTOR, kind.toUpperCase(Locale.ROOT), data));
         return Files.writeString(
                 directory.resolve(name + ".vmx"),
-                "guestOS=debian12-64\nmemSize=128\nscsi0:0.present=TRUE\nscsi0:0.fileName=%s.vmdk\n".formatted(name));
+                "guestOS=debian12-64\nmemSize=128\nscsi0:0.present=TRUE\nscsi0:0.fileName=%s.vmdk\n"
+                        .formatted(name));
     }
 
     /**
@@ -62,7 +65,8 @@ public enum EsxiSnapshot {
      * @param parent the name of the parent's descriptor, without its extension
      * @param blocks the new content of each changed block, by its offset on the disk
      */
-    public Path write(Path directory, String parent, long size, Map<Long, byte[]> blocks) throws IOException {
+    public Path write(Path directory, String parent, long size, Map<Long, byte[]> blocks)
+            throws IOException {
         boolean se = this == SE_SPARSE;
         int count = Math.toIntExact(Math.ceilDiv(size, (long) grain * PER_TABLE));
         int tables = DIRECTORY + Math.ceilDiv(count * entry, SECTOR) * SECTOR;
@@ -70,10 +74,20 @@ public enum EsxiSnapshot {
         var data = type + "-delta.vmdk";
         Files.deleteIfExists(directory.resolve(data));
         try (var file =
-                FileChannel.open(directory.resolve(data), StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-            var head = file.map(FileChannel.MapMode.READ_WRITE, 0, grains).order(ByteOrder.LITTLE_ENDIAN);
+                FileChannel.open(
+                        directory.resolve(data),
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.READ,
+                        StandardOpenOption.WRITE)) {
+            var head =
+                    file.map(FileChannel.MapMode.READ_WRITE, 0, grains)
+                            .order(ByteOrder.LITTLE_ENDIAN);
             if (se) {
-                head.putLong(0xcafebabeL).putLong(0x2_0000_0001L).putLong(size / SECTOR).putLong(8).putLong(64);
+                head.putLong(0xcafebabeL)
+                        .putLong(0x2_0000_0001L)
+                        .putLong(size / SECTOR)
+                        .putLong(8)
+                        .putLong(64);
                 head.putLong(80, 1).putLong(SECTOR, 0xcafecafeL);
                 head.putLong(128, DIRECTORY / SECTOR).putLong(136, (tables - DIRECTORY) / SECTOR);
                 head.putLong(144, tables / SECTOR).putLong(192, grains / SECTOR);
@@ -88,20 +102,34 @@ public enum EsxiSnapshot {
                 if (se) {
                     boolean zero = Arrays.equals(block.getValue(), new byte[BLOCK]);
                     head.putLong(DIRECTORY + table * entry, (1L << 60) | table);
-                    head.putLong(tables + index * entry, zero ? 2L << 60 : (3L << 60) | ((next & 0xfff) << 48) | (next >> 12));
+                    head.putLong(
+                            tables + index * entry,
+                            zero ? 2L << 60 : (3L << 60) | ((next & 0xfff) << 48) | (next >> 12));
                 } else {
-                    head.putInt(DIRECTORY + table * entry, (tables + table * PER_TABLE * entry) / SECTOR);
+                    head.putInt(
+                            DIRECTORY + table * entry,
+                            (tables + table * PER_TABLE * entry) / SECTOR);
                     for (int k = 0; k < BLOCK / grain; k++) {
-                        head.putInt(tables + (index + k) * entry, (int) ((grains + next * BLOCK) / SECTOR) + k);
+                        head.putInt(
+                                tables + (index + k) * entry,
+                                (int) ((grains + next * BLOCK) / SECTOR) + k);
                     }
                 }
                 file.write(ByteBuffer.wrap(block.getValue()), grains + next++ * BLOCK);
             }
         }
-        return describe(directory, type, type, "parentCID=1\nparentFileNameHint=\"%s.vmdk\"".formatted(parent), size, data);
+        return describe(
+                directory,
+                type,
+                type,
+                "parentCID=1\nparentFileNameHint=\"%s.vmdk\"".formatted(parent),
+                size,
+                data);
     }
 
-    /** Returns about this many changed blocks, in scattered runs of 4 to 128 KiB. Some are zeros. */
+    /**
+     * Returns about this many changed blocks, in scattered runs of 4 to 128 KiB. Some are zeros.
+     */
     public static Map<Long, byte[]> changes(Random random, long size, long count) {
         var contents = new byte[50][BLOCK];
         Stream.of(contents).skip(2).forEach(random::nextBytes);

@@ -36,7 +36,9 @@ final class ImportBench implements Callable<Integer> {
     @Option(names = "--runs", description = "Default: 3")
     private int runs = 3;
 
-    @Option(names = "--snapshot", description = "Instead, compare a VMware disk that has a snapshot with its base alone")
+    @Option(
+            names = "--snapshot",
+            description = "Instead, compare a VMware disk that has a snapshot with its base alone")
     private boolean snapshot;
 
     @Override
@@ -53,7 +55,9 @@ final class ImportBench implements Callable<Integer> {
             var source = Files.createDirectories(lab.sharedFolder().resolve("export"));
             if (snapshot) {
                 writeRaw(source.resolve("base-flat.vmdk"));
-                System.out.println(SnapshotImportBench.run(source, runs, (vmx, name) -> timeImport(lab, server, vmx, name)));
+                System.out.println(
+                        SnapshotImportBench.run(
+                                source, runs, (vmx, name) -> timeImport(lab, server, vmx, name)));
                 return 0;
             }
             System.err.printf("writing a VHDX with %d GiB of data%n", gib);
@@ -108,7 +112,8 @@ final class ImportBench implements Callable<Integer> {
         return 0;
     }
 
-    private static double timeImport(Lab lab, String server, Path description, String name) throws IOException {
+    private static double timeImport(Lab lab, String server, Path description, String name)
+            throws IOException {
         double seconds = seconds(() -> importVm(lab, server, description, name));
         lab.delete("/api/v1/vms/" + name + "?force=true");
         Directories.delete(lab.disks(server).resolve("imports"));
@@ -123,7 +128,7 @@ final class ImportBench implements Callable<Integer> {
                 out.write(block);
             }
         }
-        }
+    }
 
     private Path writeDisk(Path directory) throws IOException {
         var raw = directory.resolve("disk.raw");

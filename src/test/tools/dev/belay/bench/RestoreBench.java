@@ -27,7 +27,8 @@ import picocli.CommandLine.Option;
 @Command(
         name = "restore",
         mixinStandardHelpOptions = true,
-        description = "Compare vm restore --wait with qemu-img convert, and an incremental backup with a full one. Needs twice the disk's size in free space.")
+        description =
+                "Compare vm restore --wait with qemu-img convert, and an incremental backup with a full one. Needs twice the disk's size in free space.")
 final class RestoreBench implements Callable<Integer> {
     private static final Duration LIMIT = Duration.ofHours(1);
     private static final int PAGE = 4096;
@@ -45,8 +46,11 @@ final class RestoreBench implements Callable<Integer> {
             var target = Files.createDirectories(lab.sharedFolder().resolve("backups"));
             // A mirror would share this machine's disk.
             belay(lab, "server", "maintenance", lab.servers().getLast());
-            var spec = Files.writeString(lab.sharedFolder().resolve("source.yaml"),
-                    "{name: source, memoryMiB: 64, disks: [{name: root, kind: mirrored, sizeMiB: %d}]}".formatted(gib * 1024));
+            var spec =
+                    Files.writeString(
+                            lab.sharedFolder().resolve("source.yaml"),
+                            "{name: source, memoryMiB: 64, disks: [{name: root, kind: mirrored, sizeMiB: %d}]}"
+                                    .formatted(gib * 1024));
             belay(lab, "vm", "create", "-f", spec.toString(), "--wait");
             belay(lab, "vm", "stop", "source", "--kill", "--wait");
             var disk = legs.resolve("source/root.raw");
@@ -56,7 +60,9 @@ final class RestoreBench implements Callable<Integer> {
             double full = ImportBench.seconds(backUp);
             var backup = BackupDirectory.in(target).getFirst().path();
             double increment = ImportBench.seconds(backUp);
-            System.out.printf("1 GiB of data: full backup: %s s, increment without changes: %s s%n", Columns.number(full), Columns.number(increment));
+            System.out.printf(
+                    "1 GiB of data: full backup: %s s, increment without changes: %s s%n",
+                    Columns.number(full), Columns.number(increment));
             System.err.printf("filling the backup with %d GiB%n", gib);
             inflate(backup, disk);
             Files.delete(disk);
@@ -64,33 +70,61 @@ final class RestoreBench implements Callable<Integer> {
             for (int run = 1; run <= runs; run++) {
                 rows.add(compare(lab, backup, legs, run));
             }
-            System.out.println(Columns.text(0, List.of("run", "qemu-img s", "restore s", "ratio"), rows));
+            System.out.println(
+                    Columns.text(0, List.of("run", "qemu-img s", "restore s", "ratio"), rows));
         }
         return 0;
     }
 
-    private static List<String> compare(Lab lab, Path backup, Path legs, int run) throws IOException {
+    private static List<String> compare(Lab lab, Path backup, Path legs, int run)
+            throws IOException {
         var image = backup.resolve("root.qcow2");
         var copy = legs.resolveSibling("baseline.raw");
         evict(image);
         // A restore is durable when it ends, so the baseline is flushed, too.
-        double baseline = ImportBench.seconds(() -> ImportBench.img("convert", "-t", "writeback", "-O", "raw", image.toString(), copy.toString()));
+        double baseline =
+                ImportBench.seconds(() ->
+                        ImportBench.img(
+                                "convert",
+                                "-t",
+                                "writeback",
+                                "-O",
+                                "raw",
+                                image.toString(),
+                                copy.toString()));
         Files.delete(copy);
         var name = "copy" + run;
         evict(image);
-        double restore = ImportBench.seconds(() -> belay(lab, "vm", "restore", backup.toString(), "--as", name, "--wait"));
+        double restore =
+                ImportBench.seconds(() ->
+                        belay(lab, "vm", "restore", backup.toString(), "--as", name, "--wait"));
         belay(lab, "vm", "stop", name, "--kill", "--wait");
         Files.delete(legs.resolve(name + "/root.raw"));
-        return Stream.of((double) run, baseline, restore, restore / baseline).map(Columns::number).toList();
+        return Stream.of((double) run, baseline, restore, restore / baseline)
+                .map(Columns::number)
+                .toList();
     }
 
-    /** Repeats the disk's first GiB in the backup, which is quicker than a real one of that size. */
+    /**
+     * Repeats the disk's first GiB in the backup, which is quicker than a real one of that size.
+     */
     private void inflate(Path backup, Path disk) throws IOException {
         try (var file = new RandomAccessFile(disk.toFile(), "rw")) {
             file.setLength(1 << 30);
         }
         var image = backup.resolve("root.qcow2");
-        var words = new ArrayList<>(List.of("convert", "-W", "-c", "-o", "compression_type=zstd", "-f", "raw", "-O", "qcow2"));
+        var words =
+                new ArrayList<>(
+                        List.of(
+                                "convert",
+                                "-W",
+                                "-c",
+                                "-o",
+                                "compression_type=zstd",
+                                "-f",
+                                "raw",
+                                "-O",
+                                "qcow2"));
         words.addAll(Collections.nCopies(gib, disk.toString()));
         words.add(image.toString());
         ImportBench.img(words.toArray(String[]::new));
@@ -122,7 +156,12 @@ final class RestoreBench implements Callable<Integer> {
     }
 
     private static void belay(Lab lab, String... words) {
-        var command = new ArrayList<>(List.of("env", "BELAY_BUILT=yes", System.getProperty("belay.root") + "/belay"));
+        var command =
+                new ArrayList<>(
+                        List.of(
+                                "env",
+                                "BELAY_BUILT=yes",
+                                System.getProperty("belay.root") + "/belay"));
         command.addAll(List.of(words));
         command.addAll(List.of("--lab", lab.name()));
         run(command);

@@ -67,7 +67,10 @@ record ResyncHeap(int vms, int idleMib, int peakMib, double seconds) {
             jcmd(lab, server, "GC.run");
             var text = Files.readString(log(lab, server, count));
             var collections =
-                    COLLECTION.matcher(text.substring(text.indexOf("Pause Full"))).results().toList();
+                    COLLECTION
+                            .matcher(text.substring(text.indexOf("Pause Full")))
+                            .results()
+                            .toList();
             idle = Math.max(idle, Integer.parseInt(collections.getFirst().group(2)));
             for (var collection : collections.subList(1, collections.size())) {
                 peak = Math.max(peak, Integer.parseInt(collection.group(1)));
@@ -96,7 +99,8 @@ record ResyncHeap(int vms, int idleMib, int peakMib, double seconds) {
     private static void jcmd(Lab lab, String server, String... command) throws IOException {
         var pid = Files.readString(lab.log(server).resolveSibling("jvm.pid")).strip();
         var program = Stream.of(System.getProperty("java.home") + "/bin/jcmd", pid);
-        var result = Tool.run(PairStage.PATIENCE, Stream.concat(program, Stream.of(command)).toList());
+        var result =
+                Tool.run(PairStage.PATIENCE, Stream.concat(program, Stream.of(command)).toList());
         if (!result.ok()) {
             throw new LabException("jcmd failed: " + result.complaint());
         }

@@ -22,7 +22,9 @@ final class SnapshotImportBench {
     static String run(Path directory, int runs, Importer importer) throws IOException {
         long size = Files.size(directory.resolve("base-flat.vmdk"));
         var base = EsxiSnapshot.base(directory, size);
-        var changes = EsxiSnapshot.changes(new Random(1), size, size / EsxiSnapshot.BLOCK * CHANGED_PERCENT / 100);
+        var changes =
+                EsxiSnapshot.changes(
+                        new Random(1), size, size / EsxiSnapshot.BLOCK * CHANGED_PERCENT / 100);
         // A node's first import also loads its classes, which would flatter the ratio.
         importer.seconds(base, "warm-up");
         var rows = new ArrayList<List<String>>();
@@ -32,9 +34,15 @@ final class SnapshotImportBench {
                 System.err.printf("%s: run %d of %d%n", format.type(), run, runs);
                 double alone = importer.seconds(base, "base" + rows.size());
                 double both = importer.seconds(snapshot, "snapshot" + rows.size());
-                rows.add(List.of(format.type(), Columns.number(alone), Columns.number(both), Columns.number(both / alone)));
+                rows.add(
+                        List.of(
+                                format.type(),
+                                Columns.number(alone),
+                                Columns.number(both),
+                                Columns.number(both / alone)));
             }
         }
-        return Columns.text(1, List.of("snapshot", "base s", "with snapshot s", "ratio (target 2)"), rows);
+        return Columns.text(
+                1, List.of("snapshot", "base s", "with snapshot s", "ratio (target 2)"), rows);
     }
 }

@@ -121,7 +121,12 @@ public final class BackupHistory {
         return Optional.ofNullable(vmIds.get(vm.name()))
                 .map(id ->
                         new BackupContext(
-                                clusterId, id, options, restoredImages.getOrDefault(vm.name(), List.of()), recorded, previous));
+                                clusterId,
+                                id,
+                                options,
+                                restoredImages.getOrDefault(vm.name(), List.of()),
+                                recorded,
+                                previous));
     }
 
     private static String parent(String folder) {

@@ -108,7 +108,15 @@ public final class Singletons {
                     revoked -> revoked.sessions().size() + " revoked sessions");
 
     public static final List<Singleton<?, ?, ?>> ALL =
-            List.of(MEMBERS, ACCOUNTS, ENCRYPTION, IMAGES, DRILLS, BACKUPS, BACKUP_LOCKS, REVOKED_SESSIONS);
+            List.of(
+                    MEMBERS,
+                    ACCOUNTS,
+                    ENCRYPTION,
+                    IMAGES,
+                    DRILLS,
+                    BACKUPS,
+                    BACKUP_LOCKS,
+                    REVOKED_SESSIONS);
 
     private final Map<String, Object> states = new ConcurrentHashMap<>();
 

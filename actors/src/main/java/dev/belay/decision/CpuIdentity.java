@@ -55,16 +55,21 @@ public record CpuIdentity(
 
     /** Returns this CPU as a guest sees it that migrates here from {@code source}. */
     public CpuIdentity receivingFrom(CpuIdentity source) {
-        return scalesTsc ? new CpuIdentity(model, vendor, missing, source.tscKhz, level, host, flags, true) : this;
+        return scalesTsc
+                ? new CpuIdentity(model, vendor, missing, source.tscKhz, level, host, flags, true)
+                : this;
     }
 
     public boolean hasRateOf(CpuIdentity other) {
-        return Math.abs(tscKhz - other.tscKhz) * 1_000_000 <= TOLERANCE_PPM * Math.min(tscKhz, other.tscKhz);
+        return Math.abs(tscKhz - other.tscKhz) * 1_000_000
+                <= TOLERANCE_PPM * Math.min(tscKhz, other.tscKhz);
     }
 
     /** Returns those of a VM's flags that the server cannot provide, as a list for people. */
     public Optional<String> lackingFlags(List<String> needed) {
-        return needed.stream().filter(flag -> !flags.contains(flag)).reduce((some, next) -> some + ", " + next);
+        return needed.stream()
+                .filter(flag -> !flags.contains(flag))
+                .reduce((some, next) -> some + ", " + next);
     }
 
     /**

@@ -41,14 +41,17 @@ public final class BootOrder {
 
     /** Returns whether a CD drive has this name, and no disk does. */
     public static boolean isCdrom(VmSpec spec, String name) {
-        return isAttached(spec, name) && Slots.disks(spec).noneMatch(disk -> disk.id().equals(name));
+        return isAttached(spec, name)
+                && Slots.disks(spec).noneMatch(disk -> disk.id().equals(name));
     }
 
     public static VmSpec withoutDetached(VmSpec spec) {
-        return spec.withBootOrder(spec.bootOrder().stream().filter(name -> isAttached(spec, name)).toList());
+        return spec.withBootOrder(
+                spec.bootOrder().stream().filter(name -> isAttached(spec, name)).toList());
     }
 
     private static Stream<Slots.Device> named(VmSpec spec, String name) {
-        return Stream.concat(Slots.disks(spec), Slots.cdroms(spec)).filter(device -> device.id().equals(name));
+        return Stream.concat(Slots.disks(spec), Slots.cdroms(spec))
+                .filter(device -> device.id().equals(name));
     }
 }

@@ -11,17 +11,21 @@ import java.util.stream.Stream;
  */
 public final class CpuFlags {
     /** PCID and INVPCID keep the Meltdown mitigation cheap. */
-    private static final List<String> INTEL = List.of("pcid", "invpcid", "spec-ctrl", "stibp", "ssbd", "md-clear");
+    private static final List<String> INTEL =
+            List.of("pcid", "invpcid", "spec-ctrl", "stibp", "ssbd", "md-clear");
 
-    private static final List<String> AMD = List.of("ibpb", "ibrs", "amd-stibp", "amd-ssbd", "virt-ssbd");
+    private static final List<String> AMD =
+            List.of("ibpb", "ibrs", "amd-stibp", "amd-ssbd", "virt-ssbd");
 
     /** The enlightenments beyond the four that every Windows VM has. */
     public static final List<String> HYPER_V =
             List.of("hv-vpindex", "hv-runtime", "hv-tlbflush", "hv-ipi", "hv-synic", "hv-stimer");
 
-    private static final List<String> ON_REQUEST = List.of("pdpe1gb", "rdrand", "rdseed", "rdtscp", "sha-ni", "smap", "smep");
+    private static final List<String> ON_REQUEST =
+            List.of("pdpe1gb", "rdrand", "rdseed", "rdtscp", "sha-ni", "smap", "smep");
 
-    public static final List<String> ALL = Stream.of(INTEL, AMD, HYPER_V, ON_REQUEST).flatMap(List::stream).toList();
+    public static final List<String> ALL =
+            Stream.of(INTEL, AMD, HYPER_V, ON_REQUEST).flatMap(List::stream).toList();
 
     private CpuFlags() {}
 

@@ -67,17 +67,23 @@ public record Hardware(
      */
     public Hardware settled(Hardware base, Hardware fresh) {
         return new Hardware(
-                // A level stays, so that a server that is down does not lower it.
-                settled(
-                        cpu,
-                        base.cpu.filter(name -> CpuLevel.named(name).isPresent()).or(fresh::cpu),
-                        base.cpu),
-                settled(uuid, base.uuid.or(fresh::uuid), base.uuid),
-                rng.or(base::rng).filter(wanted -> wanted),
-                tpm.or(base::tpm).filter(wanted -> wanted),
-                settled(generationId, base.generationId.or(fresh::generationId), base.generationId),
-                timeZone,
-                cpuFlags).withFlags(settledFlags(base, fresh));
+                        // A level stays, so that a server that is down does not lower it.
+                        settled(
+                                cpu,
+                                base.cpu
+                                        .filter(name -> CpuLevel.named(name).isPresent())
+                                        .or(fresh::cpu),
+                                base.cpu),
+                        settled(uuid, base.uuid.or(fresh::uuid), base.uuid),
+                        rng.or(base::rng).filter(wanted -> wanted),
+                        tpm.or(base::tpm).filter(wanted -> wanted),
+                        settled(
+                                generationId,
+                                base.generationId.or(fresh::generationId),
+                                base.generationId),
+                        timeZone,
+                        cpuFlags)
+                .withFlags(settledFlags(base, fresh));
     }
 
     private List<String> settledFlags(Hardware base, Hardware fresh) {

@@ -87,6 +87,10 @@ public final class Slots {
     }
 
     private static int sataDisks(VmSpec spec, int before) {
-        return (int) spec.disks().stream().limit(before).filter(disk -> disk.bus() == DiskBus.SATA).count();
+        return (int)
+                spec.disks().stream()
+                        .limit(before)
+                        .filter(disk -> disk.bus() == DiskBus.SATA)
+                        .count();
     }
 }

@@ -108,8 +108,11 @@ public final class LongTool {
             throws IOException, InterruptedException {
         var messages = new ToolMessages();
         var messagesRead =
-                read(reader.isEmpty() ? process.getInputStream() : process.getErrorStream(), messages::read);
-        var outputRead = reader.map(one -> read(process.getInputStream(), one)).orElse(messagesRead);
+                read(
+                        reader.isEmpty() ? process.getInputStream() : process.getErrorStream(),
+                        messages::read);
+        var outputRead =
+                reader.map(one -> read(process.getInputStream(), one)).orElse(messagesRead);
         var activity = new ProcessActivity(process.toHandle());
         double fraction = 0;
         long bytesAtFraction = 0;
@@ -123,7 +126,8 @@ public final class LongTool {
             }
             listener.running(new Status(fraction, activity.bytes() - bytesAtFraction));
             // A failing program cuts its output short, and its own message is then the cause.
-            if (outputRead.isCompletedExceptionally() && !process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
+            if (outputRead.isCompletedExceptionally()
+                    && !process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
                 await(outputRead);
             }
         }
@@ -138,7 +142,10 @@ public final class LongTool {
 
     private static String stalled(Duration limit) {
         return "no progress for %s. Check that the storage is responding"
-                .formatted(limit.toMinutes() > 1 ? limit.toMinutes() + " minutes" : limit.toMillis() + " ms");
+                .formatted(
+                        limit.toMinutes() > 1
+                                ? limit.toMinutes() + " minutes"
+                                : limit.toMillis() + " ms");
     }
 
     private static CompletableFuture<Boolean> read(InputStream stream, OutputReader reader) {
@@ -149,15 +156,18 @@ public final class LongTool {
                     @Override
                     public void close() {}
                 };
-        Thread.ofPlatform().daemon().name("tool-output").start(() -> {
-            try {
-                reader.read(keptOpen);
-                stream.transferTo(OutputStream.nullOutputStream());
-                done.complete(true);
-            } catch (IOException | RuntimeException | Error e) {
-                done.completeExceptionally(e);
-            }
-        });
+        Thread.ofPlatform()
+                .daemon()
+                .name("tool-output")
+                .start(() -> {
+                    try {
+                        reader.read(keptOpen);
+                        stream.transferTo(OutputStream.nullOutputStream());
+                        done.complete(true);
+                    } catch (IOException | RuntimeException | Error e) {
+                        done.completeExceptionally(e);
+                    }
+                });
         return done;
     }
 
@@ -176,7 +186,9 @@ public final class LongTool {
     /** Waits briefly for the exit, so that the caller can remove or reopen the program's files. */
     private static void kill(Process process) {
         if (process.destroyForcibly().isAlive()) {
-            process.onExit().completeOnTimeout(process, EXIT_WAIT.toMillis(), TimeUnit.MILLISECONDS).join();
+            process.onExit()
+                    .completeOnTimeout(process, EXIT_WAIT.toMillis(), TimeUnit.MILLISECONDS)
+                    .join();
         }
     }
 }

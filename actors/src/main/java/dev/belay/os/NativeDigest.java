@@ -26,9 +26,16 @@ import java.util.function.BiFunction;
 public final class NativeDigest extends MessageDigest {
     private static final int MAX_DIGEST_BYTES = 64;
     private static final int BUFFER_BYTES = 64 * 1024;
-    private static final Optional<Library> OPENSSL = load("libcrypto.so.3").or(() -> load("libcrypto.so.1.1"));
+    private static final Optional<Library> OPENSSL =
+            load("libcrypto.so.3").or(() -> load("libcrypto.so.1.1"));
 
-    private record Library(MethodHandle byName, MethodHandle create, MethodHandle free, MethodHandle init, MethodHandle update, MethodHandle finish) {}
+    private record Library(
+            MethodHandle byName,
+            MethodHandle create,
+            MethodHandle free,
+            MethodHandle init,
+            MethodHandle update,
+            MethodHandle finish) {}
 
     private final Library library;
     private final MemorySegment type;
@@ -52,8 +59,12 @@ public final class NativeDigest extends MessageDigest {
         super(algorithm);
         this.library = library;
         var arena = Arena.ofAuto();
-        type = (MemorySegment) call(library.byName(), arena.allocateFrom(algorithm.replace("-", "")));
-        context = ((MemorySegment) call(library.create())).reinterpret(arena, unused -> call(library.free(), unused));
+        type =
+                (MemorySegment)
+                        call(library.byName(), arena.allocateFrom(algorithm.replace("-", "")));
+        context =
+                ((MemorySegment) call(library.create()))
+                        .reinterpret(arena, unused -> call(library.free(), unused));
         buffer = arena.allocate(BUFFER_BYTES);
         engineReset();
     }
@@ -62,15 +73,22 @@ public final class NativeDigest extends MessageDigest {
         try {
             var symbols = SymbolLookup.libraryLookup(name, Arena.global());
             BiFunction<String, FunctionDescriptor, MethodHandle> find =
-                    (symbol, shape) -> Linker.nativeLinker().downcallHandle(symbols.findOrThrow(symbol), shape);
+                    (symbol, shape) ->
+                            Linker.nativeLinker()
+                                    .downcallHandle(symbols.findOrThrow(symbol), shape);
             var threePointers = FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS, ADDRESS);
-            return Optional.of(new Library(
-                    find.apply("EVP_get_digestbyname", FunctionDescriptor.of(ADDRESS, ADDRESS)),
-                    find.apply("EVP_MD_CTX_new", FunctionDescriptor.of(ADDRESS)),
-                    find.apply("EVP_MD_CTX_free", FunctionDescriptor.ofVoid(ADDRESS)),
-                    find.apply("EVP_DigestInit_ex", threePointers),
-                    find.apply("EVP_DigestUpdate", FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS, JAVA_LONG)),
-                    find.apply("EVP_DigestFinal_ex", threePointers)));
+            return Optional.of(
+                    new Library(
+                            find.apply(
+                                    "EVP_get_digestbyname",
+                                    FunctionDescriptor.of(ADDRESS, ADDRESS)),
+                            find.apply("EVP_MD_CTX_new", FunctionDescriptor.of(ADDRESS)),
+                            find.apply("EVP_MD_CTX_free", FunctionDescriptor.ofVoid(ADDRESS)),
+                            find.apply("EVP_DigestInit_ex", threePointers),
+                            find.apply(
+                                    "EVP_DigestUpdate",
+                                    FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS, JAVA_LONG)),
+                            find.apply("EVP_DigestFinal_ex", threePointers)));
         } catch (IllegalArgumentException | IllegalCallerException | NoSuchElementException _) {
             return Optional.empty();
         }

@@ -27,9 +27,12 @@ final class ProcessActivity {
         if (!now.equals(counters)) {
             counters = now;
             changedAt = System.nanoTime();
-            bytes = TRANSFERRED.matcher(io).results()
-                    .mapToLong(found -> Long.parseLong(found.group(1)))
-                    .reduce(bytes, Math::max);
+            bytes =
+                    TRANSFERRED
+                            .matcher(io)
+                            .results()
+                            .mapToLong(found -> Long.parseLong(found.group(1)))
+                            .reduce(bytes, Math::max);
         }
         return Duration.ofNanos(System.nanoTime() - changedAt);
     }

@@ -1,12 +1,12 @@
 package dev.belay.os;
 
-import java.nio.file.Files;
 import java.io.IOException;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.lang.invoke.MethodHandle;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.BitSet;
 
@@ -17,7 +17,6 @@ public final class SparseFile {
 
     /** ZFS syncs its pool for each search in a file that is being written, so there are few. */
     private static final long ZFS_STEP = 1L << 30;
-
 
     private static final MethodHandle OPEN =
             KernelCall.of(
@@ -105,7 +104,8 @@ public final class SparseFile {
         });
     }
 
-    private static BitSet chunks(Path file, int opened, long chunk, MemorySegment state, Runnable searched)
+    private static BitSet chunks(
+            Path file, int opened, long chunk, MemorySegment state, Runnable searched)
             throws Throwable {
         var found = new BitSet();
         long step = isOnZfs(file) ? Math.ceilDiv(ZFS_STEP, chunk) : 1;

@@ -7,7 +7,9 @@ import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.util.regex.Pattern;
 
-/** Separates a program's messages from the progress that {@code qemu-img -p} prints. Thread-safe. */
+/**
+ * Separates a program's messages from the progress that {@code qemu-img -p} prints. Thread-safe.
+ */
 final class ToolMessages {
     private static final int MAX_CHARS = 1 << 20;
     private static final Pattern PROGRESS = Pattern.compile(" {0,4}\\((\\d{1,3}\\.\\d+)/100%\\)\r");

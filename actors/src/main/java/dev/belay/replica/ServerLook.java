@@ -1,12 +1,12 @@
 package dev.belay.replica;
 
-import dev.belay.model.ServerName;
-import dev.belay.decision.status.Concern;
-import dev.belay.decision.cluster.Transfer;
 import dev.belay.cluster.QemuBuilds;
 import dev.belay.decision.Qemu;
 import dev.belay.decision.backup.BackupJob;
+import dev.belay.decision.cluster.Transfer;
+import dev.belay.decision.status.Concern;
 import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import java.time.Duration;

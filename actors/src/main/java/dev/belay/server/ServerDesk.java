@@ -1,9 +1,9 @@
 package dev.belay.server;
 
-import dev.belay.decision.cluster.Transfer;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.decision.cluster.Outlook;
+import dev.belay.decision.cluster.Transfer;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.RunRight;

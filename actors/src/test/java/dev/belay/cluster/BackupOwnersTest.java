@@ -26,7 +26,8 @@ import org.junit.jupiter.api.Test;
 class BackupOwnersTest {
     private static final Instant AT = Instant.EPOCH;
     private static final VmName WEB = new VmName("web");
-    private static final DiskSpec ROOT = new DiskSpec("root", DiskKind.MIRRORED, Optional.empty(), "raw", 64);
+    private static final DiskSpec ROOT =
+            new DiskSpec("root", DiskKind.MIRRORED, Optional.empty(), "raw", 64);
     private static final VmSpec SPEC = VmSpec.of(WEB, 64).withDisks(List.of(ROOT));
 
     private final BackupHistory history = new BackupHistory();
@@ -34,13 +35,24 @@ class BackupOwnersTest {
     private long offset;
 
     private void create(VmSpec spec) {
-        history.apply(new JournalFeed.Entry(++offset, "vm|web", offset, new VmEvent.VmCreated(AT, spec, Desired.STOPPED)));
+        history.apply(
+                new JournalFeed.Entry(
+                        ++offset,
+                        "vm|web",
+                        offset,
+                        new VmEvent.VmCreated(AT, spec, Desired.STOPPED)));
     }
 
     private void backUpAndDelete(VmSpec spec) {
         create(spec);
-        owners.apply(new BackupPlanEvent.BackupsPlanned(AT, WEB, Optional.of(new BackupPlan.Daily("/b", 1, 3, 0, "UTC"))));
-        owners.apply(new BackupPlanEvent.BackupStored(AT, WEB, new StoredBackup(new ServerName("alpha"), "/b/web-1", "/", "", List.of())));
+        owners.apply(
+                new BackupPlanEvent.BackupsPlanned(
+                        AT, WEB, Optional.of(new BackupPlan.Daily("/b", 1, 3, 0, "UTC"))));
+        owners.apply(
+                new BackupPlanEvent.BackupStored(
+                        AT,
+                        WEB,
+                        new StoredBackup(new ServerName("alpha"), "/b/web-1", "/", "", List.of())));
         owners.apply(spec, new VmEvent.VmDeleted(AT, new Epoch(2)));
     }
 
@@ -53,14 +65,17 @@ class BackupOwnersTest {
     @Test
     void aNamesakeThatAttachesOneOldDiskNeitherOwnsNorPrunesTheBackups() {
         backUpAndDelete(SPEC);
-        var old = new DiskSpec("data", DiskKind.MIRRORED, Optional.of("/b/web-1/data.qcow2"), "qcow2", 64);
+        var old =
+                new DiskSpec(
+                        "data", DiskKind.MIRRORED, Optional.of("/b/web-1/data.qcow2"), "qcow2", 64);
         var namesake = SPEC.withDisks(List.of(ROOT, old));
         create(namesake);
 
         assertThat(owners.of(WEB).orElseThrow().backups()).isEmpty();
         assertThat(owners.all().getFirst().deleted()).isPresent();
         assertThat(owners.hasInheritedSchedule(WEB)).isTrue();
-        assertThat(history.of(namesake, "/b/web-2", BackupOptions.DAILY).orElseThrow().images()).isEmpty();
+        assertThat(history.of(namesake, "/b/web-2", BackupOptions.DAILY).orElseThrow().images())
+                .isEmpty();
     }
 
     @Test
@@ -83,7 +98,8 @@ class BackupOwnersTest {
 
     @Test
     void aDomainThatIsAdoptedAgainKeepsItsBackups() {
-        var adopted = SPEC.withAdopted(Optional.of(new Adopted(Adopted.Driver.QEMU, "web", "id", "", 0)));
+        var adopted =
+                SPEC.withAdopted(Optional.of(new Adopted(Adopted.Driver.QEMU, "web", "id", "", 0)));
         backUpAndDelete(adopted);
         create(adopted);
 

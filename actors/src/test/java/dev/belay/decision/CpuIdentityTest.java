@@ -90,11 +90,15 @@ class CpuIdentityTest {
         for (int run = 0; run < 1000; run++) {
             var cpu =
                     new CpuIdentity(
-                            models.get(random.nextInt(models.size())),
-                            random.nextBoolean() ? "AuthenticAMD" : "  Shanghai  ",
-                            random.ints(random.nextInt(4), 0, 50).mapToObj(n -> "f-" + n).toList(),
-                            random.nextBoolean() ? 0 : random.nextInt(6_000_000))
-.withCapabilities(CpuFlags.ALL.subList(0, random.nextInt(4)), random.nextBoolean());
+                                    models.get(random.nextInt(models.size())),
+                                    random.nextBoolean() ? "AuthenticAMD" : "  Shanghai  ",
+                                    random.ints(random.nextInt(4), 0, 50)
+                                            .mapToObj(n -> "f-" + n)
+                                            .toList(),
+                                    random.nextBoolean() ? 0 : random.nextInt(6_000_000))
+                            .withCapabilities(
+                                    CpuFlags.ALL.subList(0, random.nextInt(4)),
+                                    random.nextBoolean());
             assertThat(CpuIdentity.parse(cpu.text())).isEqualTo(cpu);
             var cut = cpu.text().substring(0, random.nextInt(cpu.text().length()));
             assertThat(cut).startsWith(CpuIdentity.parse(cut).model());

@@ -97,7 +97,9 @@ public final class ServerSideRules {
                 case ReplicaCommand.PutIn(var right, _) ->
                         assertThat(mayRun(before)).as(where).contains(right);
                 case ReplicaCommand.CheckJob(var job) ->
-                        assertThat(order(input)).as(where).isEqualTo(new VmAction.CheckDiskJob(job));
+                        assertThat(order(input))
+                                .as(where)
+                                .isEqualTo(new VmAction.CheckDiskJob(job));
                 case ReplicaCommand.CancelCopy _ ->
                         assertThat(order(input)).as(where).isInstanceOf(VmAction.StopReplica.class);
                 case ReplicaCommand.Grow(var right, _) ->

@@ -121,7 +121,8 @@ class WalkTest {
     @Test
     void changesThatWaitForADiskJobSurviveFailures() {
         var taken = new TreeSet<String>();
-        LongStream.range(0, Long.getLong("walks", 200)).forEach(k -> walkVm(FIRST_WITH_JOBS + 2 * k + 1, taken));
+        LongStream.range(0, Long.getLong("walks", 200))
+                .forEach(k -> walkVm(FIRST_WITH_JOBS + 2 * k + 1, taken));
 
         assertThat(List.of("Running", "Pairing", "Copying", "Lockstep", "GoingSolo"))
                 .allMatch(state -> taken.contains("%1$s -DiskJobBegan-> %1$s".formatted(state)));
@@ -133,14 +134,17 @@ class WalkTest {
             return new VmInput.UndoRevert(vm.spec(), vm.spec(), vm.past().kept().getFirst());
         }
         if (!vm.jobs().isEmpty()) {
-            return random.nextBoolean() ? new VmInput.Stop(false) : new VmInput.DiskJobOver(vm.jobs().getFirst());
+            return random.nextBoolean()
+                    ? new VmInput.Stop(false)
+                    : new VmInput.DiskJobOver(vm.jobs().getFirst());
         }
         return Rights.secondary(state)
                 .filter(_ -> random.nextBoolean())
                 .or(() -> Rights.right(state))
                 // A job can only have begun on an instance that has started.
                 .filter(_ -> !(state instanceof VmState.Starting))
-                .<VmInput>map(copy -> new VmInput.HoldDisks(new DiskJob(DiskJob.Kind.BACKUP, copy, AT)))
+                .<VmInput>map(
+                        copy -> new VmInput.HoldDisks(new DiskJob(DiskJob.Kind.BACKUP, copy, AT)))
                 .orElseGet(VmInput.Start::new);
     }
 
@@ -196,13 +200,21 @@ class WalkTest {
                     && random.nextInt(25) == 0) {
                 input = anyDiskChange(random, present.vm().spec());
             }
-            if (seed >= FIRST_WITH_JOBS && state instanceof VmState.Present present && random.nextInt(6) == 0) {
+            if (seed >= FIRST_WITH_JOBS
+                    && state instanceof VmState.Present present
+                    && random.nextInt(6) == 0) {
                 input = anyJobOrUndo(random, present);
             }
             state = take(state, anyView(random), input, history, taken);
         }
         while (state instanceof VmState.Present present && !present.vm().jobs().isEmpty()) {
-            state = take(state, Samples.BOTH, new VmInput.DiskJobOver(present.vm().jobs().getFirst()), history, taken);
+            state =
+                    take(
+                            state,
+                            Samples.BOTH,
+                            new VmInput.DiskJobOver(present.vm().jobs().getFirst()),
+                            history,
+                            taken);
         }
         for (int step = 0; step < CALM_STEPS && !isDone(state); step++) {
             state = take(state, Samples.BOTH, answer(state), history, taken);
@@ -228,8 +240,12 @@ class WalkTest {
                             .formatted(
                                     Samples.name(state), Samples.name(event), Samples.name(next)));
             assertThat(VmLife.last(state).isAfter(VmLife.last(next))).isFalse();
-            if (event instanceof VmEvent.PairGranted && next instanceof VmState.Copying copying && copying.purpose() == PairPurpose.LOCKSTEP) {
-                assertThat(copying.vm().spec().level()).as("lockstep after %s", state).isEqualTo(dev.belay.model.Level.SYSTEM);
+            if (event instanceof VmEvent.PairGranted
+                    && next instanceof VmState.Copying copying
+                    && copying.purpose() == PairPurpose.LOCKSTEP) {
+                assertThat(copying.vm().spec().level())
+                        .as("lockstep after %s", state)
+                        .isEqualTo(dev.belay.model.Level.SYSTEM);
             }
             if (event instanceof VmEvent.RightGranted) {
                 assertThat(VmLife.vm(next).isWanted()).as("a start after %s", input).isTrue();
@@ -279,7 +295,8 @@ class WalkTest {
             case VmState.Running s when !lives(s.right()) -> lost(s.right());
             case VmState.Running s when s.vm().mirror().filter(m -> !lives(m)).isPresent() ->
                     lost(s.vm().mirror().get());
-            case VmState.Running s when s.vm().mirror().isPresent() || !s.vm().isWanted() -> new VmInput.Tick();
+            case VmState.Running s when s.vm().mirror().isPresent() || !s.vm().isWanted() ->
+                    new VmInput.Tick();
             case VmState.Running s when s.vm().isGrowing() ->
                     new VmInput.DisksGrown(s.right(), s.vm().spec().disks());
             case VmState.Running s -> new VmInput.BackOffOver(s.vm().epoch());

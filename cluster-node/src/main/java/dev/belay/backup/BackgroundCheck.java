@@ -49,7 +49,8 @@ public final class BackgroundCheck implements AutoCloseable {
                 return result.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
             } catch (TimeoutException _) {
                 if (System.nanoTime() - advancedAt > LongTool.STALL_LIMIT.toNanos()) {
-                    throw new HypervisorException("The backup storage has stopped responding. Check its mount.", true);
+                    throw new HypervisorException(
+                            "The backup storage has stopped responding. Check its mount.", true);
                 }
                 progress.accept(verified);
             } catch (InterruptedException e) {

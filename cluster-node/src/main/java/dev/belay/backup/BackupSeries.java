@@ -214,7 +214,10 @@ public record BackupSeries(Path target, String vm, BackupContext history) {
 
     /** Returns why the backup stays; empty if it is gone. */
     private static Optional<String> remove(
-            BackupDirectory backup, Set<String> needed, RemovalGuard guard, Map<String, Set<String>> children) {
+            BackupDirectory backup,
+            Set<String> needed,
+            RemovalGuard guard,
+            Map<String, Set<String>> children) {
         try {
             BackupChain.requireUnused(backup, needed);
             if (hasOtherFiles(backup, backup.images()::contains)) {

@@ -165,7 +165,11 @@ public final class BackupWriter {
 
     /** Keeps a backup that waits or only reads for hours from counting as abandoned. */
     public void touch() {
-        var _ = draft.path().resolve(BackupDirectory.MANIFEST).toFile().setLastModified(System.currentTimeMillis());
+        var _ =
+                draft.path()
+                        .resolve(BackupDirectory.MANIFEST)
+                        .toFile()
+                        .setLastModified(System.currentTimeMillis());
     }
 
     /** Frees the space of abandoned attempts, if possible. */
@@ -214,7 +218,11 @@ public final class BackupWriter {
             try {
                 var pruned =
                         series.orElseThrow()
-                                .prune(new BackupDirectory(path), order.keep(), order.needed(), guard);
+                                .prune(
+                                        new BackupDirectory(path),
+                                        order.keep(),
+                                        order.needed(),
+                                        guard);
                 removed.addAll(pruned.removed());
                 warnings.addAll(pruned.warnings());
             } catch (IOException | UncheckedIOException e) {

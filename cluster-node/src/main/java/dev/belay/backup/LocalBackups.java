@@ -1,11 +1,9 @@
 package dev.belay.backup;
 
-import java.util.function.Consumer;
-import java.util.Optional;
-import dev.belay.os.Waiting;
 import dev.belay.input.ProgressJob;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.VmName;
+import dev.belay.os.Waiting;
 import dev.belay.replica.BackupStore;
 import dev.belay.replica.GuestLine;
 import dev.belay.replica.RemovalGuard;
@@ -16,10 +14,12 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
+import java.util.function.Consumer;
 
 /** {@link BackupStore} on this server's file systems. */
 public final class LocalBackups implements BackupStore {
@@ -107,7 +107,10 @@ public final class LocalBackups implements BackupStore {
                 new ProgressJob(
                         "verify " + backup.name(),
                         job -> {
-                            admission.run(backup.restoredBytes(), job::waitingFor, () -> requireIntact(backup, job));
+                            admission.run(
+                                    backup.restoredBytes(),
+                                    job::waitingFor,
+                                    () -> requireIntact(backup, job));
                             job.tell(
                                     Map.of(
                                             "done",
@@ -123,11 +126,15 @@ public final class LocalBackups implements BackupStore {
 
     /** Reads on another thread, so that a hung mount cannot keep its place in the queue. */
     private static void requireIntact(BackupDirectory backup, ProgressJob job) throws IOException {
-        try (var check = new BackgroundCheck(progress ->
-                Optional.of(String.join("; ", Verification.of(backup, progress).problems())).filter(text -> !text.isEmpty()))) {
+        try (var check =
+                new BackgroundCheck(progress ->
+                        Optional.of(String.join("; ", Verification.of(backup, progress).problems()))
+                                .filter(text -> !text.isEmpty()))) {
             var damage = check.await(read -> job.bytes(read.done(), read.total()));
             if (damage.isPresent()) {
-                throw new IOException("%s is damaged: %s. Nothing was changed.".formatted(backup.name(), damage.get()));
+                throw new IOException(
+                        "%s is damaged: %s. Nothing was changed."
+                                .formatted(backup.name(), damage.get()));
             }
         }
     }

@@ -38,10 +38,15 @@ public record Verification(Integrity result, List<String> problems) {
      * @param known the results for files that were read before, so that a chain is read only once
      */
     public static Verification of(
-            BackupDirectory backup, Consumer<ByteCount> progress, Map<Path, Optional<String>> known) {
+            BackupDirectory backup,
+            Consumer<ByteCount> progress,
+            Map<Path, Optional<String>> known) {
         var problems = new ArrayList<>(missing(backup));
         // Disk by disk, which is the order in which a backup reads its chain.
-        var files = new TreeMap<Path, Checksum>(Comparator.comparing(Path::getFileName).thenComparing(Comparator.reverseOrder()));
+        var files =
+                new TreeMap<Path, Checksum>(
+                        Comparator.comparing(Path::getFileName)
+                                .thenComparing(Comparator.reverseOrder()));
         sums(backup).forEach((name, sum) -> files.put(backup.path().resolve(name), sum));
         if (problems.isEmpty()) {
             for (var link : BackupChain.ancestors(backup)) {
@@ -132,8 +137,11 @@ public record Verification(Integrity result, List<String> problems) {
     public static Optional<String> ofImage(Path image, Consumer<ByteCount> progress) {
         var backup = new BackupDirectory(image.resolveSibling(""));
         var name = String.valueOf(image.getFileName());
-        long total = Stream.concat(Stream.of(backup), BackupChain.ancestors(backup).stream())
-                .flatMap(link -> Stream.ofNullable(sums(link).get(name))).mapToLong(Checksum::bytes).sum();
+        long total =
+                Stream.concat(Stream.of(backup), BackupChain.ancestors(backup).stream())
+                        .flatMap(link -> Stream.ofNullable(sums(link).get(name)))
+                        .mapToLong(Checksum::bytes)
+                        .sum();
         var blocks = Checksum.bytesOf(total, progress);
         return mismatch(backup, name, blocks)
                 .or(() ->
@@ -145,7 +153,8 @@ public record Verification(Integrity result, List<String> problems) {
                                 .findFirst());
     }
 
-    private static Optional<String> mismatch(BackupDirectory backup, String name, LongConsumer progress) {
+    private static Optional<String> mismatch(
+            BackupDirectory backup, String name, LongConsumer progress) {
         return Optional.ofNullable(sums(backup).get(name))
                 .flatMap(sum -> mismatch(backup.path().resolve(name), sum, progress));
     }

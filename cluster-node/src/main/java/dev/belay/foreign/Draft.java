@@ -115,7 +115,8 @@ final class Draft {
 
     /** Reads XenServer's settings, which appear in XVAs and in its OVFs. */
     void xenFirmware(String type, String secureBoot) {
-        boolean uefi = Values.oneOf(Values.keyword(type), "firmware", "bios", "uefi").equals("uefi");
+        boolean uefi =
+                Values.oneOf(Values.keyword(type), "firmware", "bios", "uefi").equals("uefi");
         boolean auto = secureBoot.equals("auto");
         firmware(uefi, uefi && !auto && Values.flag(secureBoot, "secureboot"));
         warnIf(

@@ -41,8 +41,10 @@ final class HyperV {
         vm.warnIf(
                 isTrue(memory.text("dynamic_memory_enabled")),
                 "Dynamic memory is not supported, so the VM gets its startup memory. Increase memoryMiB if it needs more.");
-        boolean uefi = Values.oneOf(root.text("properties", "subtype"), "subtype", "0", "1").equals("1");
-        vm.firmware(uefi, Values.flag(root.text(BIOS, "secure_boot_enabled"), "secure_boot_enabled"));
+        boolean uefi =
+                Values.oneOf(root.text("properties", "subtype"), "subtype", "0", "1").equals("1");
+        vm.firmware(
+                uefi, Values.flag(root.text(BIOS, "secure_boot_enabled"), "secure_boot_enabled"));
         vm.uuid(root.text(BIOS, "bios_guid"));
         var security = root.at("security", "settings");
         vm.tpm(Values.flag(security.text("tpm_enabled"), "tpm_enabled"));
@@ -121,7 +123,10 @@ final class HyperV {
             }
             case "iso" -> vm.warnIf(!path.isEmpty(), LeftBehind.iso(path));
             case "", "none", "vfd" -> {}
-            default -> vm.warn(LeftBehind.passthrough("storage", slot + ", type " + drive.text("type")));
+            default ->
+                    vm.warn(
+                            LeftBehind.passthrough(
+                                    "storage", slot + ", type " + drive.text("type")));
         }
     }
 

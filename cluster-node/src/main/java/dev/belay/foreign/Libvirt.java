@@ -111,7 +111,8 @@ final class Libvirt {
 
     private static boolean isUefi(Node os) {
         return Values.oneOf(os.attribute("firmware"), "firmware", "bios", "efi").equals("efi")
-                || Values.oneOf(os.at("loader").attribute("type"), "loader type", "rom", "pflash").equals("pflash")
+                || Values.oneOf(os.at("loader").attribute("type"), "loader type", "rom", "pflash")
+                        .equals("pflash")
                 || keyword(os.text("loader")).matches(".*(ovmf|edk2).*");
     }
 
@@ -119,11 +120,14 @@ final class Libvirt {
     private static boolean hasSecureBoot(Node os) {
         var features = new HashMap<String, Boolean>();
         for (var feature : os.at("firmware").all("feature")) {
-            features.put(feature.attribute("name"), Values.flag(feature.attribute("enabled"), "a firmware feature"));
+            features.put(
+                    feature.attribute("name"),
+                    Values.flag(feature.attribute("enabled"), "a firmware feature"));
         }
         var template = keyword(Values.fileName(os.at("nvram").attribute("template")));
         boolean supported =
-                features.getOrDefault("secure-boot", Values.flag(os.at("loader").attribute("secure"), "secure"));
+                features.getOrDefault(
+                        "secure-boot", Values.flag(os.at("loader").attribute("secure"), "secure"));
         boolean enrolled = template.contains("secboot") || template.matches(".*[.-]ms[.-].*");
         return features.getOrDefault("enrolled-keys", template.isEmpty() ? supported : enrolled);
     }
@@ -135,7 +139,8 @@ final class Libvirt {
                         source.attribute("file"),
                         source.attribute("dev"),
                         source.attribute("volume"));
-        var device = Values.oneOf(disk.attribute("device"), "device", "disk", "lun", "cdrom", "floppy");
+        var device =
+                Values.oneOf(disk.attribute("device"), "device", "disk", "lun", "cdrom", "floppy");
         if (device.equals("cdrom") || device.equals("floppy")) {
             var medium = first(path, source.attribute("name"));
             vm.warnIf(device.equals("cdrom") && !medium.isEmpty(), LeftBehind.iso(medium));
@@ -149,10 +154,17 @@ final class Libvirt {
                         disk.at("target").attribute("dev"),
                         path.isEmpty() || indirect
                                 ? new ForeignVm.External(first(path, volume(disk)))
-                                : new ForeignVm.File(path, Optional.of(format(disk)), false, Optional.empty(), parents(disk)),
+                                : new ForeignVm.File(
+                                        path,
+                                        Optional.of(format(disk)),
+                                        false,
+                                        Optional.empty(),
+                                        parents(disk)),
                         controller(disk),
                         Optional.empty(),
-                        disk.find("boot").map(boot -> Values.amount(boot.attribute("order"), 1, "boot order")));
+                        disk.find("boot")
+                                .map(boot ->
+                                        Values.amount(boot.attribute("order"), 1, "boot order")));
         Draft.checkSectorSize("Disk " + id, disk.at("blockio").attribute("logical_block_size"));
         vm.warnIf(
                 indirect,

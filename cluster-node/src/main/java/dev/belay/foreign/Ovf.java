@@ -214,7 +214,8 @@ final class Ovf {
                                     "");
                     vm.warnIf(!virtualBox && !network.isEmpty(), LeftBehind.possibleVlan(network));
                     vm.warnIf(
-                            isFalse(first(item.get("Linked"), item.get("AutomaticAllocation"))), LeftBehind.disconnected(nic));
+                            isFalse(first(item.get("Linked"), item.get("AutomaticAllocation"))),
+                            LeftBehind.disconnected(nic));
                 }
                 case "15", "16" ->
                         medium(item.get("HostResource"))
@@ -222,7 +223,8 @@ final class Ovf {
                 case "14" -> {} // Floppy drives are left behind.
                 default -> {
                     if (isDisk(item)) {
-                        drives.computeIfAbsent(item.get("Parent"), _ -> new ArrayList<>()).add(item);
+                        drives.computeIfAbsent(item.get("Parent"), _ -> new ArrayList<>())
+                                .add(item);
                     } else if (subtype.equals("vmware.vtpm") || item.get("Type").equals("tpm")) {
                         vm.tpm(true);
                     } else if (subtype.startsWith("vmware.pci.passthrough")) {
@@ -240,7 +242,9 @@ final class Ovf {
 
     private boolean isDisk(Item item) {
         var type = item.get("ResourceType");
-        return type.equals("17") || type.equals("31") || (type.equals("19") && !resource(item).isEmpty());
+        return type.equals("17")
+                || type.equals("31")
+                || (type.equals("19") && !resource(item).isEmpty());
     }
 
     /** XenCenter may link an item to its disk only by giving both the same ID. */
@@ -250,7 +254,8 @@ final class Ovf {
         return first(item.get("HostResource"), linked ? "/disk/" + id : "");
     }
 
-    private void disks(Draft vm, Node system, List<Item> items, Map<String, List<Item>> byController) {
+    private void disks(
+            Draft vm, Node system, List<Item> items, Map<String, List<Item>> byController) {
         var controllers = new HashMap<String, String>();
         items.forEach(item ->
                 controller(item).ifPresent(c -> controllers.put(item.get("InstanceID"), c)));
@@ -396,7 +401,9 @@ final class Ovf {
         var uri = keyword(formatUri);
         var format = List.of("vmdk", "qcow2").stream().filter(uri::contains).findFirst();
         // oVirt and XenCenter give the space that the disk took at the source instead.
-        var length = Values.number(file.attribute("size")).filter(size -> size > 0 && uri.contains("vmdk"));
+        var length =
+                Values.number(file.attribute("size"))
+                        .filter(size -> size > 0 && uri.contains("vmdk"));
         return new ForeignVm.File(href, format, compression.equals("gzip"), length, 0);
     }
 }

@@ -39,7 +39,8 @@ final class OvfDialects {
 
     static void readFirmware(Draft vm, Node system) {
         var hardware = system.at("VirtualHardwareSection");
-        if (!xen(hardware, "PV_bootloader").isEmpty() && xen(hardware, "HVM_boot_policy").isEmpty()) {
+        if (!xen(hardware, "PV_bootloader").isEmpty()
+                && xen(hardware, "HVM_boot_policy").isEmpty()) {
             throw Draft.paravirtualized();
         }
         var xen = option(xen(hardware, "HVM_boot_params"), "firmware");
@@ -60,7 +61,8 @@ final class OvfDialects {
 
     /** Returns whether oVirt or XenCenter marks a disk as the one to boot from. */
     static boolean isBootDisk(Node disk) {
-        return Stream.of("boot", "isBootable").anyMatch(key -> Values.flag(disk.attribute(key), key));
+        return Stream.of("boot", "isBootable")
+                .anyMatch(key -> Values.flag(disk.attribute(key), key));
     }
 
     /** Translates oVirt's numbers. The other exporters write names. */

@@ -112,8 +112,11 @@ final class Xva {
         vm.cpus(Values.amount(cpus, 1, "CPU count"));
         vm.memory(fields.text("memory_static_max"), 1);
         vm.system(system(fields));
-        vm.xenFirmware(fields.text("HVM_boot_params", "firmware"), fields.text("platform", "secureboot"));
-        vm.tpm(!fields.at("VTPMs").children().isEmpty() || Values.flag(fields.text("platform", "vtpm"), "vtpm"));
+        vm.xenFirmware(
+                fields.text("HVM_boot_params", "firmware"), fields.text("platform", "secureboot"));
+        vm.tpm(
+                !fields.at("VTPMs").children().isEmpty()
+                        || Values.flag(fields.text("platform", "vtpm"), "vtpm"));
         sorted(fields.at("VBDs"), "VBD", "userdevice").forEach(vbd -> drive(vm, vbd));
         for (var vif : sorted(fields.at("VIFs"), "VIF", "device")) {
             var network =
@@ -156,7 +159,8 @@ final class Xva {
         if (isTrue(vbd.text("empty"))) {
             return;
         }
-        if (!Values.oneOf(keyword(vbd.text("type")), "a drive's type", "disk", "cd", "floppy").equals("disk")) {
+        if (!Values.oneOf(keyword(vbd.text("type")), "a drive's type", "disk", "cd", "floppy")
+                .equals("disk")) {
             find("VDI", id).ifPresent(vdi -> vm.warn(LeftBehind.iso(vdi.text("name_label"))));
             return;
         }
@@ -180,7 +184,9 @@ final class Xva {
                         new ForeignVm.Chunks(id),
                         Controllers.XEN,
                         Optional.of(Values.amount(vdi.text("virtual_size"), 1, "disk size")),
-                        Values.flag(vbd.text("bootable"), "bootable") ? Optional.of(0L) : Optional.empty());
+                        Values.flag(vbd.text("bootable"), "bootable")
+                                ? Optional.of(0L)
+                                : Optional.empty());
         vm.warnIf(isTrue(vdi.text("sharable")), LeftBehind.sharedDisk(disk));
     }
 }

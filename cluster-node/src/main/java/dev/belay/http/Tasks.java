@@ -121,7 +121,11 @@ public final class Tasks {
                                         vm,
                                         Instant.now().truncatedTo(ChronoUnit.SECONDS),
                                         State.RUNNING,
-                                        0, "", Optional.empty(), Optional.empty(), Optional.empty()),
+                                        0,
+                                        "",
+                                        Optional.empty(),
+                                        Optional.empty(),
+                                        Optional.empty()),
                                 end))
                 .map(line -> {
                     hear(id, line);
@@ -157,7 +161,8 @@ public final class Tasks {
                                 task.with(
                                         state,
                                         step.done() ? 100 : step.percent(),
-                                        step.error().or(step::warning), Optional.of(step)));
+                                        step.error().or(step::warning),
+                                        Optional.of(step)));
             } catch (JsonProcessingException _) {
                 // The client gets the line as it is.
             }
@@ -175,7 +180,8 @@ public final class Tasks {
                                         isBroken ? State.FAILED : State.CANCELED,
                                         task.percent(),
                                         Optional.of("Lost the connection to the server.")
-                                                .filter(_ -> isBroken), Optional.empty()));
+                                                .filter(_ -> isBroken),
+                                        Optional.empty()));
         var finished = all.keySet().stream().filter(one -> !running.containsKey(one)).toList();
         finished.stream().limit(Math.max(0, finished.size() - FINISHED_KEPT)).forEach(all::remove);
     }

@@ -34,8 +34,14 @@ public record Progress(
 
     /** Describes the progress to a user. */
     public String summary() {
-        return waitingFor.map(what -> "waiting for " + what)
-                .orElseGet(() -> percent + "%" + bytes.filter(count -> count.total() > 0).map(count -> " (" + count.text() + ")").orElse(""));
+        return waitingFor
+                .map(what -> "waiting for " + what)
+                .orElseGet(() ->
+                        percent
+                                + "%"
+                                + bytes.filter(count -> count.total() > 0)
+                                        .map(count -> " (" + count.text() + ")")
+                                        .orElse(""));
     }
 
     public static Progress parse(String text) throws JsonProcessingException {
@@ -44,7 +50,9 @@ public record Progress(
                 text,
                 line.path("done").asBoolean(),
                 line.path("percent").asInt(),
-                Optional.ofNullable(line.get("bytes")).map(done -> new ByteCount(done.asLong(), line.path("totalBytes").asLong())),
+                Optional.ofNullable(line.get("bytes"))
+                        .map(done ->
+                                new ByteCount(done.asLong(), line.path("totalBytes").asLong())),
                 Optional.ofNullable(line.get("waitingFor")).map(JsonNode::asText),
                 Optional.ofNullable(line.get("error")).map(JsonNode::asText),
                 Optional.ofNullable(line.get("warning")).map(JsonNode::asText),

@@ -5,7 +5,6 @@ import dev.belay.cluster.LastVote;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.words.Departure;
 import dev.belay.entity.Reply;
 import dev.belay.model.ServerName;
@@ -192,9 +191,13 @@ final class Goodbye {
             for (var replica : hypervisor.replicas().running()) {
                 var name = replica.right().vm();
                 var state = model.vms().get(name);
-if (state != null) {
-                    var entity = ClusterSharding.get(system).entityRefFor(VmEntity.KEY, name.value());
-                    state.vm().jobs().forEach(job -> entity.tell(new VmEntity.News(new VmInput.DiskJobOver(job))));
+                if (state != null) {
+                    var entity =
+                            ClusterSharding.get(system).entityRefFor(VmEntity.KEY, name.value());
+                    state.vm()
+                            .jobs()
+                            .forEach(job ->
+                                    entity.tell(new VmEntity.News(new VmInput.DiskJobOver(job))));
                 }
             }
         } while (Waiting.millis(RETRY_MILLIS));
@@ -202,7 +205,9 @@ if (state != null) {
 
     private void keepCopies() {
         try {
-            hypervisor.replicas().keepCopies()
+            hypervisor
+                    .replicas()
+                    .keepCopies()
                     .toCompletableFuture()
                     .get(TO_SYNC.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
@@ -236,7 +241,8 @@ if (state != null) {
                                                                 .noneMatch(Departure::moves)))
                                 .isPresent();
                     };
-            if (!Waiting.until(restart ? TO_RESTART : TO_MOVE, POLL_MILLIS, isSettled) && !restart) {
+            if (!Waiting.until(restart ? TO_RESTART : TO_MOVE, POLL_MILLIS, isSettled)
+                    && !restart) {
                 long since = System.nanoTime();
                 awaitAdvancingMigrations(isSettled);
                 extendedNanos = System.nanoTime() - since;

@@ -284,7 +284,8 @@ public final class RunningNode {
             lease.forgetGrants();
             hypervisor.replicas().holdStill();
         });
-        return new ServerParts(hypervisor, found, lease, file, floors, machine.uplinks().get(), machine.bulk());
+        return new ServerParts(
+                hypervisor, found, lease, file, floors, machine.uplinks().get(), machine.bulk());
     }
 
     private static Incarnation held(NodeSettings settings, IncarnationFile file) {

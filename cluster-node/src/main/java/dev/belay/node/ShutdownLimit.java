@@ -2,7 +2,6 @@ package dev.belay.node;
 
 import dev.belay.os.Tool;
 import java.time.Duration;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -58,7 +57,8 @@ record ShutdownLimit(Duration extension) {
                 : PART.matcher(span)
                         .results()
                         .mapToLong(part ->
-                                Long.parseLong(part.group(1)) * SECONDS.getOrDefault(part.group(2), 0L))
+                                Long.parseLong(part.group(1))
+                                        * SECONDS.getOrDefault(part.group(2), 0L))
                         .sum();
     }
 }

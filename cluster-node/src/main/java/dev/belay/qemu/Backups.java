@@ -92,7 +92,8 @@ final class Backups {
         }
         if (!shared.saved().add(vm)) {
             throw new HypervisorException(
-                    "a backup, snapshot or resize of '%s' is already in progress; wait for it to finish".formatted(vm),
+                    "a backup, snapshot or resize of '%s' is already in progress; wait for it to finish"
+                            .formatted(vm),
                     false);
         }
         Runnable release = () -> shared.saved().remove(vm);
@@ -142,7 +143,8 @@ final class Backups {
                                         source.set(
                                                 new OfflineSource(
                                                         shared.legs()
-                                                                .atRest(disks.spec(), disks.past()), disks.spec().priority(),
+                                                                .atRest(disks.spec(), disks.past()),
+                                                        disks.spec().priority(),
                                                         release));
                                     }
                                 });

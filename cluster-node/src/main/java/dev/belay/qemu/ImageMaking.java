@@ -66,7 +66,7 @@ final class ImageMaking implements GuestLine {
         this.name = name;
         this.file = file;
         this.admission = admission;
-        }
+    }
 
     /**
      * Returns when there is an image, or nothing of it.
@@ -167,7 +167,10 @@ final class ImageMaking implements GuestLine {
         Files.createFile(part);
         var convert =
                 List.of(
-                        "nice", settings.img().toString(), "convert", "-p",
+                        "nice",
+                        settings.img().toString(),
+                        "convert",
+                        "-p",
                         "-t",
                         DiskFiles.bypassesCache(part) ? "none" : "writeback",
                         "-f",
@@ -176,9 +179,14 @@ final class ImageMaking implements GuestLine {
                         "qcow2",
                         file.toString(),
                         part.toString());
-        var result = LongTool.of(convert).run(status -> report(0, CONVERTED, status.bytesOf(needed), needed));
+        var result =
+                LongTool.of(convert)
+                        .run(status -> report(0, CONVERTED, status.bytesOf(needed), needed));
         if (!result.ok()) {
-            throw new HypervisorException("Cannot convert %s: %s".formatted(Tool.word(file.toString()), result.complaint()), false);
+            throw new HypervisorException(
+                    "Cannot convert %s: %s"
+                            .formatted(Tool.word(file.toString()), result.complaint()),
+                    false);
         }
         long length = Files.size(part);
         return WrittenImage.of(part, done -> report(CONVERTED, 100, done, length));

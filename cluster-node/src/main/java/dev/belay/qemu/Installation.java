@@ -110,7 +110,9 @@ public final class Installation {
     }
 
     GuestCpu cpu() {
-        return cpus.computeIfAbsent(platform(build()), _ -> GuestCpu.of(guestSettings()).withCapabilities(guestSettings()));
+        return cpus.computeIfAbsent(
+                platform(build()),
+                _ -> GuestCpu.of(guestSettings()).withCapabilities(guestSettings()));
     }
 
     /** Returns why a VM with this CPU of its own cannot run here. Asks QEMU once per model. */

@@ -1,9 +1,8 @@
 package dev.belay.qemu;
 
-import dev.belay.qemu.pair.SyncTicket;
-import dev.belay.decision.cluster.Transfer;
 import dev.belay.decision.CopyStage;
 import dev.belay.decision.VmInput.Timing;
+import dev.belay.decision.cluster.Transfer;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
@@ -21,6 +20,7 @@ import dev.belay.qemu.pair.MirrorRaise;
 import dev.belay.qemu.pair.PairHalf;
 import dev.belay.qemu.pair.PairState;
 import dev.belay.qemu.pair.RaiseNews;
+import dev.belay.qemu.pair.SyncTicket;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -174,7 +174,11 @@ final class PairRaises {
     }
 
     List<Timing> raise(
-            Raise raise, Replica replica, PairAddress at, SyncTicket ticket, BiConsumer<CopyStage, Integer> progress)
+            Raise raise,
+            Replica replica,
+            PairAddress at,
+            SyncTicket ticket,
+            BiConsumer<CopyStage, Integer> progress)
             throws IOException {
         var news = new RaiseNews(progress, raise.pace, ticket);
         var known = undoneFirst(raise);

@@ -1,6 +1,5 @@
 package dev.belay.qemu;
 
-import dev.belay.qemu.pair.SyncTicket;
 import dev.belay.decision.CopyStage;
 import dev.belay.decision.Past;
 import dev.belay.decision.VmInput.Timing;
@@ -12,6 +11,7 @@ import dev.belay.model.RunRight;
 import dev.belay.model.VmSpec;
 import dev.belay.qemu.pair.PairHalf;
 import dev.belay.qemu.pair.PairState;
+import dev.belay.qemu.pair.SyncTicket;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.ReplicaAccess;
 import dev.belay.replica.HypervisorException;

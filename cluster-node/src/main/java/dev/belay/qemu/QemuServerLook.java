@@ -64,7 +64,12 @@ final class QemuServerLook implements ServerLook {
     private final LoadHistory load = new LoadHistory();
     private final AtomicBoolean looked = new AtomicBoolean();
 
-    QemuServerLook(SharedParts shared, InstalledQemu installed, Pairs pairs, PairRaises raises, ReplicaStarts starts) {
+    QemuServerLook(
+            SharedParts shared,
+            InstalledQemu installed,
+            Pairs pairs,
+            PairRaises raises,
+            ReplicaStarts starts) {
         this.starts = starts;
         this.shared = shared;
         this.installed = installed;

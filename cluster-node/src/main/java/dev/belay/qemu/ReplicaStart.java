@@ -221,8 +221,8 @@ final class ReplicaStart {
     }
 
     /**
-     * Creates new disks now, and returns what is left to do while the storage daemon starts. A brief
-     * loss of the lease kills a starting daemon, which must not cost hours of copying.
+     * Creates new disks now, and returns what is left to do while the storage daemon starts. A
+     * brief loss of the lease kills a starting daemon, which must not cost hours of copying.
      */
     private Prepare prepareDisks(Past past) throws IOException {
         if (past.ran() && past.fresh().isEmpty()) {
@@ -237,12 +237,7 @@ final class ReplicaStart {
         // The storage daemon has to mount its exports.
         confined = false;
         checkAborted.run();
-        startStorage(
-                replica.right(),
-                spec,
-                prepareDisks(past),
-                all(spec),
-                past.ran());
+        startStorage(replica.right(), spec, prepareDisks(past), all(spec), past.ran());
         var guest = new XenGuest(replica);
         guest.create(new StorageDaemon(settings, replica.storageQmp()));
         gate.release(replica.taps());

@@ -97,7 +97,9 @@ final class ReplicaStarts {
     Map<VmName, Transfer> transfers() {
         var all = new HashMap<VmName, Transfer>();
         for (var attempt : attempts) {
-            attempt.copy.flatMap(StartCopy::transfer).ifPresent(transfer -> all.put(attempt.right.vm(), transfer));
+            attempt.copy
+                    .flatMap(StartCopy::transfer)
+                    .ifPresent(transfer -> all.put(attempt.right.vm(), transfer));
         }
         return all;
     }

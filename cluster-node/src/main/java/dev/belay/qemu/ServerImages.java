@@ -170,7 +170,10 @@ final class ServerImages implements ImageStore {
                             done -> {
                                 var count = new ByteCount(done, image.bytes());
                                 refuseWithoutRoomAt(count);
-                                lacking.put(image.reference(), "%d%% transferred (%s)".formatted(count.percent(), count.text()));
+                                lacking.put(
+                                        image.reference(),
+                                        "%d%% transferred (%s)"
+                                                .formatted(count.percent(), count.text()));
                             });
             if (written.bytes() != image.bytes() || !written.sum().equals(image.sum())) {
                 throw new IOException(

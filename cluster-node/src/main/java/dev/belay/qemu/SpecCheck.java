@@ -174,7 +174,9 @@ public final class SpecCheck {
         spec.hardware()
                 .cpuFlags()
                 .flatMap(flags -> installation.cpu().identity().lackingFlags(flags))
-                .map("This server lacks the CPU flags %s. Update its microcode and kernel, or stop the VM and remove them from cpuFlags."::formatted)
+                .map(
+                        "This server lacks the CPU flags %s. Update its microcode and kernel, or stop the VM and remove them from cpuFlags."
+                                ::formatted)
                 .ifPresent(problems::add);
         problems.addAll(DomainCheck.problems(spec));
         if (spec.tpmDisk().isPresent() && !Files.isExecutable(settings.swtpm())) {

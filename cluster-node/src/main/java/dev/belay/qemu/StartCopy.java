@@ -69,14 +69,14 @@ final class StartCopy implements CopyWatch {
     /** Queues large work that a VM needs in order to start. */
     static LocalBackups.Admission admission(BulkQueue queue, int priority, String name) {
         return (bytes, whileWaiting, work) -> {
-        if (bytes < QUEUED_FROM) {
-            work.take();
-            return;
-        }
+            if (bytes < QUEUED_FROM) {
+                work.take();
+                return;
+            }
 
-        try (var _ = queue.enter(BulkQueue.Urgency.START, priority, name, whileWaiting)) {
-            work.take();
-        }
+            try (var _ = queue.enter(BulkQueue.Urgency.START, priority, name, whileWaiting)) {
+                work.take();
+            }
         };
     }
 

@@ -46,10 +46,13 @@ public final class TrialTpm implements Closeable {
     }
 
     /** Starts an empty TPM for a trial start. */
-    public static TrialTpm listen(QemuSettings settings, VmSpec spec, Path socket) throws IOException {
+    public static TrialTpm listen(QemuSettings settings, VmSpec spec, Path socket)
+            throws IOException {
         var command = new ArrayList<>(TpmEmulator.command(settings, spec, socket));
         // This fails on a server whose swtpm could not load the real state.
-        Definition.of(spec).tpmProfile().ifPresent(name -> command.addAll(List.of("--profile", "name=" + name)));
+        Definition.of(spec)
+                .tpmProfile()
+                .ifPresent(name -> command.addAll(List.of("--profile", "name=" + name)));
         var tpm = new TrialTpm(settings);
         try {
             tpm.start(command, socket);
@@ -61,7 +64,8 @@ public final class TrialTpm implements Closeable {
     }
 
     /** Fails unless the emulator can load a copy of this state file. */
-    public static void requireLoads(QemuSettings settings, VmSpec spec, Path state) throws IOException {
+    public static void requireLoads(QemuSettings settings, VmSpec spec, Path state)
+            throws IOException {
         try (var tpm = new TrialTpm(settings)) {
             setMode(Files.copy(state, tpm.stateDirectory.resolve("tpm2-00.permall")), "rw-r--r--");
             var socket = tpm.directory.resolve("tpm.sock");
@@ -80,7 +84,8 @@ public final class TrialTpm implements Closeable {
         var command = new ArrayList<>(List.of(settings.leash().toString()));
         command.addAll(List.of("--socket", control.toString(), "--status", control + ".status"));
         command.addAll(List.of("--log", log.toString(), "--directory", stateDirectory.toString()));
-        command.addAll(List.of("--deadline", String.valueOf(BootClock.nanos() + LIFETIME.toNanos())));
+        command.addAll(
+                List.of("--deadline", String.valueOf(BootClock.nanos() + LIFETIME.toNanos())));
         if (settings.confinement().enabled() && Confinement.obstacle(settings).isEmpty()) {
             var grants = new Grants(directory.resolve("grants"));
             grants.reset(true);
@@ -95,7 +100,9 @@ public final class TrialTpm implements Closeable {
                 || hasExited()) {
             throw new HypervisorException(
                     "The TPM emulator %s did not start: %s. A TPM with a <profile> requires swtpm 0.10 or later on each server."
-                            .formatted(emulator.getFirst(), result.ok() ? firstMessage() : result.complaint()),
+                            .formatted(
+                                    emulator.getFirst(),
+                                    result.ok() ? firstMessage() : result.complaint()),
                     true);
         }
     }
@@ -136,7 +143,9 @@ public final class TrialTpm implements Closeable {
         // A canceled adoption must not leave the emulator running.
         boolean interrupted = Thread.interrupted();
         try {
-            Tool.run(settings.patience(), List.of(settings.leash().toString(), "--tell", control.toString(), "kill"));
+            Tool.run(
+                    settings.patience(),
+                    List.of(settings.leash().toString(), "--tell", control.toString(), "kill"));
             Waiting.until(settings.patience(), this::hasExited);
             Directories.delete(directory);
         } finally {

@@ -103,7 +103,11 @@ final class Verifications {
 
         /** A read fails a moment before the loss of its copy is noticed. */
         private String explain(PairHalf half, Exception failure) {
-            boolean isInterrupted = !canceled && Waiting.until(LOSS_NOTICED, () -> !half.replica().isRunning() || !half.writesToBoth());
+            boolean isInterrupted =
+                    !canceled
+                            && Waiting.until(
+                                    LOSS_NOTICED,
+                                    () -> !half.replica().isRunning() || !half.writesToBoth());
             return isInterrupted
                     ? "replication was interrupted, because the VM was powered off, failed over or lost a disk copy. Try again when the VM is protected"
                     : String.valueOf(failure.getMessage());

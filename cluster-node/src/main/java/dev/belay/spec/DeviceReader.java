@@ -16,13 +16,20 @@ public final class DeviceReader {
     DeviceReader() {}
 
     public static List<String> bootOrder(Fields vm) {
-        return vm.oneOrMore("bootOrder", SpecReader.MOST_DISKS + SpecReader.MOST_SATA, element -> {
-            var name = Optional.of(element.node().asText()).filter(SpecReader.DISK_NAME.asMatchPredicate());
-            if (name.isEmpty()) {
-                vm.fault(element.field(), "expected names of disks or CD drives, such as [install, root]");
-            }
-            return name;
-        });
+        return vm.oneOrMore(
+                "bootOrder",
+                SpecReader.MOST_DISKS + SpecReader.MOST_SATA,
+                element -> {
+                    var name =
+                            Optional.of(element.node().asText())
+                                    .filter(SpecReader.DISK_NAME.asMatchPredicate());
+                    if (name.isEmpty()) {
+                        vm.fault(
+                                element.field(),
+                                "expected names of disks or CD drives, such as [install, root]");
+                    }
+                    return name;
+                });
     }
 
     /** Internal disks have no slot, and move to the end of the list. */

@@ -57,10 +57,18 @@ final class HardwareReader {
         if (!vm.has("cpuFlags") && afterModel.isEmpty()) {
             return Optional.empty();
         }
-        var listed = vm.has("cpuFlags")
-                ? vm.oneOrMore("cpuFlags", CpuFlags.ALL.size() + 1, element -> flag(vm, element.field(), element.node().asText()))
-                : List.of(Hardware.AUTO);
-        return Optional.of(Stream.concat(listed.stream(), afterModel.stream().flatMap(text -> flag(vm, "cpu", text).stream())).toList());
+        var listed =
+                vm.has("cpuFlags")
+                        ? vm.oneOrMore(
+                                "cpuFlags",
+                                CpuFlags.ALL.size() + 1,
+                                element -> flag(vm, element.field(), element.node().asText()))
+                        : List.of(Hardware.AUTO);
+        return Optional.of(
+                Stream.concat(
+                                listed.stream(),
+                                afterModel.stream().flatMap(text -> flag(vm, "cpu", text).stream()))
+                        .toList());
     }
 
     private static Optional<String> flag(Fields vm, String field, String text) {
@@ -69,7 +77,10 @@ final class HardwareReader {
             return Optional.of(name);
         }
         if (!name.equals(Hardware.NONE)) {
-            vm.fault(field, "unsupported CPU flag '%s'; expected auto, none or any of %s".formatted(Fields.shown(text), String.join(", ", CpuFlags.ALL)));
+            vm.fault(
+                    field,
+                    "unsupported CPU flag '%s'; expected auto, none or any of %s"
+                            .formatted(Fields.shown(text), String.join(", ", CpuFlags.ALL)));
         }
         return Optional.empty();
     }

@@ -76,7 +76,8 @@ public final class SpecFields {
         fields.remove(List.of("slots", "bootOnce"));
         for (var device : Slots.devices(spec)) {
             if (spec.slots().containsKey(device.key())) {
-                ((ObjectNode) fields.path(device.list()).path(device.index())).put("slot", device.slotIn(spec));
+                ((ObjectNode) fields.path(device.list()).path(device.index()))
+                        .put("slot", device.slotIn(spec));
             }
         }
         for (var name : List.of("description", "tags", "after", "adopted", "bootOrder")) {

@@ -3,8 +3,8 @@ package dev.belay.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.io.ByteArrayOutputStream;
 import dev.belay.replica.RemovalGuard;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -84,10 +84,11 @@ class BackupChainTest {
     void aVerificationReportsItsWaitAndThenTheDamage() throws IOException {
         save(1, 0);
         Files.writeString(backup(1).path().resolve("root.qcow2"), "x", StandardOpenOption.APPEND);
-        var store = new LocalBackups((_, whileWaiting, work) -> {
-            whileWaiting.accept("disk copies");
-            work.take();
-        });
+        var store =
+                new LocalBackups((_, whileWaiting, work) -> {
+                    whileWaiting.accept("disk copies");
+                    work.take();
+                });
 
         var lines = new ByteArrayOutputStream();
         try (var job = store.verify(backup(1).path().toString()).toCompletableFuture().join()) {
@@ -96,7 +97,9 @@ class BackupChainTest {
             }
         }
 
-        assertThat(lines.toByteArray()).asString().containsSubsequence("disk copies", "web-1 is damaged");
+        assertThat(lines.toByteArray())
+                .asString()
+                .containsSubsequence("disk copies", "web-1 is damaged");
     }
 
     @Test
@@ -127,7 +130,9 @@ class BackupChainTest {
     void aChainThatIsPinnedDuringABackupIsNotPruned() throws IOException {
         save(1, 0);
         save(2, 0);
-        var writer = new TestBackups(target).begin("web-3", TestBackups.history("a", "web1", "manual"), 1);
+        var writer =
+                new TestBackups(target)
+                        .begin("web-3", TestBackups.history("a", "web1", "manual"), 1);
         writer.complete(512, _ -> {});
 
         var pruned = writer.prune((_, removal) -> removal.run(Set.of(backup(2).path().toString())));

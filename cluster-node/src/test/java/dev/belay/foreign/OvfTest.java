@@ -135,7 +135,9 @@ class OvfTest {
                         """);
 
         assertThat(vm.firmware()).isEqualTo(Firmware.UEFI);
-        assertThat(vm.disks()).extracting(Disk::id, Disk::virtio).containsExactly(tuple("b", true), tuple("a", false));
+        assertThat(vm.disks())
+                .extracting(Disk::id, Disk::virtio)
+                .containsExactly(tuple("b", true), tuple("a", false));
         assertThat(vm.nics())
                 .extracting(Nic::mac, Nic::model)
                 .containsExactly(tuple(Optional.of("56:6f:00:00:00:07"), CardModel.VIRTIO));
@@ -155,7 +157,9 @@ class OvfTest {
 
         assertThat(vm.firmware()).isEqualTo(Firmware.UEFI);
         assertThat(vm.disks()).extracting(Disk::id).containsExactly("a", "b");
-        assertThat(withTwoDisks("isBootable='true'", "", items).disks()).extracting(Disk::id).containsExactly("b", "a");
+        assertThat(withTwoDisks("isBootable='true'", "", items).disks())
+                .extracting(Disk::id)
+                .containsExactly("b", "a");
     }
 
     @Test

@@ -170,6 +170,7 @@ public final class FakeAdmin
 
     /** Whether features of later versions are refused. */
     public volatile boolean isUpdating;
+
     public volatile boolean betaIsOld;
     volatile boolean broken;
     public volatile boolean cutOff;
@@ -237,7 +238,8 @@ public final class FakeAdmin
         }
         if (decision instanceof Accepted<?, ?>(var events, _)) {
             events.forEach(singletons::apply);
-            events.forEach(event -> history.apply(new JournalFeed.Entry(0, singleton.persistenceId(), 0, event)));
+            events.forEach(event ->
+                    history.apply(new JournalFeed.Entry(0, singleton.persistenceId(), 0, event)));
             if (isAccess) {
                 Stream.concat(by.stream(), events.stream())
                         .forEach(event -> feed.append(singleton.persistenceId(), event));
@@ -868,7 +870,11 @@ public final class FakeAdmin
                         ServerFeature.resources(api, this::readmit),
                         StatusFeature.resources(api, feed, local),
                         AccessFeature.resources(api, this),
-                        BackupFeature.resources(api, this::backUp, history, new SnapshotRecorder(this, this, history.owners(), ALPHA)),
+                        BackupFeature.resources(
+                                api,
+                                this::backUp,
+                                history,
+                                new SnapshotRecorder(this, this, history.owners(), ALPHA)),
                         DrillFeature.resources(api, this),
                         EncryptionFeature.resources(api),
                         UpgradeFeature.resources(api, this, () -> Optional.of("a")),

@@ -1,6 +1,5 @@
 package dev.belay.http;
 
-import dev.belay.decision.cluster.Transfer;
 import static dev.belay.http.ProblemAssert.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -10,6 +9,7 @@ import dev.belay.decision.Evidence;
 import dev.belay.decision.Proof;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.Outlook;
+import dev.belay.decision.cluster.Transfer;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.feature.vm.VmView;
 import dev.belay.model.Epoch;

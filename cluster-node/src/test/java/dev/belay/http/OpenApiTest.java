@@ -196,7 +196,9 @@ class OpenApiTest {
                 Arrays.stream(type.getRecordComponents()).map(RecordComponent::getName).toList();
 
         // The specification stores the slots of its devices.
-        assertThat(properties(name)).filteredOn(field -> !field.equals("slot")).containsExactlyElementsOf(fields);
+        assertThat(properties(name))
+                .filteredOn(field -> !field.equals("slot"))
+                .containsExactlyElementsOf(fields);
         assertThat(texts(schema(name).path("required")))
                 .containsExactlyElementsOf(
                         fields.stream()

@@ -38,11 +38,13 @@ class LongToolTest {
     void theListenerGetsProgressAndCanKillTheProgram(@TempDir Path directory) throws IOException {
         var pid = directory.resolve("pid");
         var tool = shell("echo -n $$ >" + pid + "; printf '    (25.00/100%%)\\r'; exec sleep 1000");
-        assertThatThrownBy(() -> tool.run(status -> {
-            if (status.fraction() > 0) {
-                throw new IOException("at " + status.bytesOf(400));
-            }
-        })).hasMessage("at 100");
+        assertThatThrownBy(() ->
+                        tool.run(status -> {
+                            if (status.fraction() > 0) {
+                                throw new IOException("at " + status.bytesOf(400));
+                            }
+                        }))
+                .hasMessage("at 100");
         assertThat(ProcessHandle.of(Long.parseLong(Files.readString(pid)))).isEmpty();
     }
 
@@ -55,18 +57,23 @@ class LongToolTest {
     @Test
     void longOutputIsStreamed() {
         var length = new AtomicLong();
-        var result = shell("echo note >&2; exec head -c 5000000 /dev/zero")
-                .withOutput(in -> length.set(in.transferTo(OutputStream.nullOutputStream()))).run();
+        var result =
+                shell("echo note >&2; exec head -c 5000000 /dev/zero")
+                        .withOutput(
+                                in -> length.set(in.transferTo(OutputStream.nullOutputStream())))
+                        .run();
         assertThat(length).hasValue(5_000_000);
         assertThat(result).isEqualTo(new Tool.Result(0, "note\n"));
     }
 
     @Test
     void aReaderThatFailsEndsTheProgram() {
-        var tool = shell("exec yes").withOutput(in -> {
-            in.close();
-            throw new IOException("invalid");
-        });
+        var tool =
+                shell("exec yes")
+                        .withOutput(in -> {
+                            in.close();
+                            throw new IOException("invalid");
+                        });
         assertThatThrownBy(() -> tool.run(_ -> {})).hasMessage("invalid");
     }
 }

@@ -201,10 +201,14 @@ final class KvmScenarios {
         var cpu = new Installation(lab.a.settings).cpu().identity();
         System.out.println("measured: " + cpu.text());
         assertThat(cpu.flags()).containsAll(CpuFlags.HYPER_V);
-        assertThat(cpu.scalesTsc()).isEqualTo(Files.readString(Path.of("/proc/cpuinfo")).contains(" tsc_scal"));
+        assertThat(cpu.scalesTsc())
+                .isEqualTo(Files.readString(Path.of("/proc/cpuinfo")).contains(" tsc_scal"));
         withGuest(
                 spec.withSystem(GuestSystem.WINDOWS)
-                        .withHardware(Hardware.LEGACY.withCpu(Optional.of("x86-64-v2")).withFlags(cpu.flags())),
+                        .withHardware(
+                                Hardware.LEGACY
+                                        .withCpu(Optional.of("x86-64-v2"))
+                                        .withFlags(cpu.flags())),
                 PairPurpose.LOCKSTEP,
                 this::takeover);
     }

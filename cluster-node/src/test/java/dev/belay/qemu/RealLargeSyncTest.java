@@ -7,20 +7,17 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.decision.Past;
 import dev.belay.decision.cluster.Transfer;
-import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.VmName;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.PairSettingsBuilder;
-import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.ReplicaFiles;
 import dev.belay.replica.StopMode;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.time.Duration;
-import java.util.List;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -52,7 +49,11 @@ class RealLargeSyncTest {
         await().atMost(PATIENCE)
                 .during(STALL.plusSeconds(1))
                 .until(() -> isQueuedBehind("earlier syncs to the other server"));
-        get(lab.b.hypervisor().replicas().stop(new VmName("one"), lab.right(2).epoch(), StopMode.KILL));
+        get(
+                lab.b
+                        .hypervisor()
+                        .replicas()
+                        .stop(new VmName("one"), lab.right(2).epoch(), StopMode.KILL));
         await().atMost(PATIENCE).until(() -> isQueuedBehind("the restore and the clone"));
         restore.close();
         assertThat(get(sync).getFirst().what()).isEqualTo("copied the disks");
@@ -93,16 +94,32 @@ class RealLargeSyncTest {
         }
         var daemon = lab.program(lab.a, 1, ReplicaFiles.Role.STORAGE);
         var at =
-                get(lab.b.hypervisor().pairs().prepareSecondary(lab.right(2), lab.right(1), PairPurpose.MIRROR, lab.spec(), Past.RAN));
+                get(
+                        lab.b
+                                .hypervisor()
+                                .pairs()
+                                .prepareSecondary(
+                                        lab.right(2),
+                                        lab.right(1),
+                                        PairPurpose.MIRROR,
+                                        lab.spec(),
+                                        Past.RAN));
 
-        // The first report comes just after the job has begun. A stopped daemon prolongs its search.
+        // The first report comes just after the job has begun. A stopped daemon prolongs its
+        // search.
         var sync =
-                lab.a.hypervisor().pairs().raise(lab.right(1), lab.right(2), at,
-                        (_, percent) -> {
-                            if (percent == 0) {
-                                PairLab.signal(daemon, "STOP");
-                            }
-                        });
+                lab.a
+                        .hypervisor()
+                        .pairs()
+                        .raise(
+                                lab.right(1),
+                                lab.right(2),
+                                at,
+                                (_, percent) -> {
+                                    if (percent == 0) {
+                                        PairLab.signal(daemon, "STOP");
+                                    }
+                                });
         try {
             await().atMost(PATIENCE).during(STALL.plusSeconds(1)).until(this::isSearching);
         } finally {
@@ -132,6 +149,15 @@ class RealLargeSyncTest {
     }
 
     private void occupyReceiver(String vm) {
-        get(lab.b.hypervisor().pairs().prepareSecondary(lab.b.right(vm, 2), lab.b.right(vm, 1), PairPurpose.MIRROR, lab.spec().withName(new VmName(vm)), Past.RAN));
+        get(
+                lab.b
+                        .hypervisor()
+                        .pairs()
+                        .prepareSecondary(
+                                lab.b.right(vm, 2),
+                                lab.b.right(vm, 1),
+                                PairPurpose.MIRROR,
+                                lab.spec().withName(new VmName(vm)),
+                                Past.RAN));
     }
 }

@@ -125,7 +125,11 @@ class RealServerImagesTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"ddb.logicalSectorSize=4096, 4096 bytes", "RW 8 ZERO, RW ZERO", "'', but QEMU reads"})
+    @CsvSource({
+        "ddb.logicalSectorSize=4096, 4096 bytes",
+        "RW 8 ZERO, RW ZERO",
+        "'', but QEMU reads"
+    })
     void aVmdkThatQemuWouldMisreadIsRefused(String line, String why) throws IOException {
         var file = dir.resolve("disk.vmdk");
         img("create", "-f", "vmdk", "-o", "subformat=monolithicFlat", file.toString(), "1M");
@@ -176,7 +180,8 @@ class RealServerImagesTest {
         var image = cluster.getFirst();
         var bytes = all(images.read(image).toCompletableFuture().join());
         var folder = Files.createDirectory(dir.resolve("bravo"));
-        var other = new ServerImages(QemuLab.settings(folder, "bravo", "BELAY_QEMU"), new BulkQueue());
+        var other =
+                new ServerImages(QemuLab.settings(folder, "bravo", "BELAY_QEMU"), new BulkQueue());
         assertThat(other.keep(cluster, Set::of)).containsExactly(image);
         assertThat(other.lacking()).containsEntry(image.reference(), "not transferred yet");
 
@@ -210,7 +215,8 @@ class RealServerImagesTest {
             open.setLength(open.length() / 2);
         }
 
-        assertThat(new ServerImages(settings, new BulkQueue()).keep(cluster, Set::of)).containsExactly(image);
+        assertThat(new ServerImages(settings, new BulkQueue()).keep(cluster, Set::of))
+                .containsExactly(image);
 
         assertThat(names())
                 .containsExactlyInAnyOrder(

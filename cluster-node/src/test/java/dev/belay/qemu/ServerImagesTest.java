@@ -112,12 +112,14 @@ class ServerImagesTest {
 
     @Test
     void aLargeImageWaitsForOtherBulkWork() throws IOException {
-        TestProgram.write(settings.img(), Files.readString(settings.img()).replace("81920", "9000000000"));
+        TestProgram.write(
+                settings.img(), Files.readString(settings.img()).replace("81920", "9000000000"));
         var images = roomy();
         try (var _ = images.bulk().enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
                 var _ = images.bulk().enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
                 var line = begin(images, file(""), this::admit)) {
-            assertThat(new String(line.read(), StandardCharsets.UTF_8)).contains("waitingFor", "resyncs");
+            assertThat(new String(line.read(), StandardCharsets.UTF_8))
+                    .contains("waitingFor", "resyncs");
             assertNothingIsLeft();
         }
     }
@@ -134,7 +136,11 @@ class ServerImagesTest {
 
     @Test
     void aConversionEndsBeforeTheDiskIsFull() throws IOException {
-        var line = begin(new ServerImages(settings, new BulkQueue(), this::room), file(""), this::admit);
+        var line =
+                begin(
+                        new ServerImages(settings, new BulkQueue(), this::room),
+                        file(""),
+                        this::admit);
 
         assertThat(end(line)).contains("0 MiB are free", "Free up space");
 
@@ -143,7 +149,11 @@ class ServerImagesTest {
 
     @Test
     void aCopyEndsBeforeTheDiskIsFull() throws IOException {
-        var line = begin(new ServerImages(settings, new BulkQueue(), this::room), medium(), this::admit);
+        var line =
+                begin(
+                        new ServerImages(settings, new BulkQueue(), this::room),
+                        medium(),
+                        this::admit);
 
         assertThat(end(line)).contains("Free up space");
 

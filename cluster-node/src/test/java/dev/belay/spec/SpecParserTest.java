@@ -102,10 +102,7 @@ class SpecParserTest {
                                                         "br0",
                                                         "52:54:00:ab:cd:ef",
                                                         Optional.of("192.0.2.7")),
-                                                new NicSpec(
-                                                        "br1",
-                                                        "",
-                                                        Optional.of("2001:db8::7"))))
+                                                new NicSpec("br1", "", Optional.of("2001:db8::7"))))
                                 .withPlacement(
                                         new Placement(
                                                 List.of(

@@ -302,7 +302,12 @@ record NodeFiles(Path folder) {
         }
         var hideDisks =
                 new LabDisks(Objects.requireNonNull(folder.getParent()))
-                        .hideFrom(node.name(), lab.nodes().stream().filter(other -> other.role() == Role.SERVER).map(other -> other.name()).toList());
+                        .hideFrom(
+                                node.name(),
+                                lab.nodes().stream()
+                                        .filter(other -> other.role() == Role.SERVER)
+                                        .map(other -> other.name())
+                                        .toList());
         var command =
                 new ArrayList<>(
                         List.of(

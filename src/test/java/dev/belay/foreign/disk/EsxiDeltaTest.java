@@ -27,7 +27,10 @@ class EsxiDeltaTest {
 
     private FileChannel delta(EsxiSnapshot format, Path directory) throws IOException {
         format.write(directory, "base", SIZE, changes);
-        return FileChannel.open(directory.resolve(format.type() + "-delta.vmdk"), StandardOpenOption.READ, StandardOpenOption.WRITE);
+        return FileChannel.open(
+                directory.resolve(format.type() + "-delta.vmdk"),
+                StandardOpenOption.READ,
+                StandardOpenOption.WRITE);
     }
 
     private static void read(FileChannel file, Vhdx.Sink sink) throws IOException {
@@ -36,15 +39,20 @@ class EsxiDeltaTest {
 
     @ParameterizedTest
     @EnumSource
-    void exactlyTheChangedBlocksAreWritten(EsxiSnapshot format, @TempDir Path directory) throws IOException {
+    void exactlyTheChangedBlocksAreWritten(EsxiSnapshot format, @TempDir Path directory)
+            throws IOException {
         var expected = new byte[SIZE];
         Arrays.fill(expected, (byte) 7);
         var actual = expected.clone();
         changes.put(0L, new byte[EsxiSnapshot.BLOCK]);
-        changes.forEach((offset, block) -> System.arraycopy(block, 0, expected, offset.intValue(), block.length));
+        changes.forEach((offset, block) ->
+                System.arraycopy(block, 0, expected, offset.intValue(), block.length));
 
         try (var file = delta(format, directory)) {
-            read(file, (offset, data, length) -> System.arraycopy(data, 0, actual, (int) offset, length));
+            read(
+                    file,
+                    (offset, data, length) ->
+                            System.arraycopy(data, 0, actual, (int) offset, length));
         }
 
         assertThat(Arrays.mismatch(actual, expected)).isEqualTo(-1);
@@ -62,7 +70,8 @@ class EsxiDeltaTest {
 
     @ParameterizedTest
     @EnumSource
-    void damagedMetadataIsReadOrRefusedButNeverCrashes(EsxiSnapshot format, @TempDir Path directory) throws IOException {
+    void damagedMetadataIsReadOrRefusedButNeverCrashes(EsxiSnapshot format, @TempDir Path directory)
+            throws IOException {
         int refused = 0;
         try (var file = delta(format, directory)) {
             for (int round = 0; round < Integer.getInteger("fuzz.rounds", 60); round++) {

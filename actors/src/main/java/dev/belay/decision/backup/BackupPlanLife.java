@@ -72,7 +72,8 @@ public final class BackupPlanLife {
                     state.with(vm, daily.map(wish -> BackupPlan.of(vm, wish, at)));
             case BackupPlanEvent.BackupStored _,
                     BackupPlanEvent.SnapshotEvent _,
-                    BackupPlanEvent.BackupRemoved _ -> state;
+                    BackupPlanEvent.BackupRemoved _ ->
+                    state;
             case BackupTried(_, var vm, var tried) ->
                     state.with(vm, state.of(vm).map(plan -> plan.after(tried)));
         };

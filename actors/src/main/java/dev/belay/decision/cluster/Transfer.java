@@ -24,6 +24,8 @@ public record Transfer(long bytes, long totalBytes, Optional<String> waitingFor)
         if (waitingFor.isPresent()) {
             return " Queued behind %s.".formatted(waitingFor.get());
         }
-        return totalBytes == 0 ? "" : " Done: %s.".formatted(new ByteCount(bytes, totalBytes).text());
+        return totalBytes == 0
+                ? ""
+                : " Done: %s.".formatted(new ByteCount(bytes, totalBytes).text());
     }
 }

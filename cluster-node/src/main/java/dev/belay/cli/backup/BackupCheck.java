@@ -74,7 +74,9 @@ public record BackupCheck(PrintWriter err, Map<Path, Optional<String>> known) {
                 read -> {
                     if (System.nanoTime() - told.get() > QUIET.toNanos()) {
                         told.set(System.nanoTime());
-                        err.println("Verifying %s: %d%% (%s)".formatted(backup.name(), read.percent(), read.text()));
+                        err.println(
+                                "Verifying %s: %d%% (%s)"
+                                        .formatted(backup.name(), read.percent(), read.text()));
                         err.flush();
                     }
                 },

@@ -31,7 +31,8 @@ public record BackupList(Session session) {
     public List<ObjectNode> ofDeleted(Optional<String> name) throws InterruptedException {
         var rows = new ArrayList<ObjectNode>();
         for (var vm : deletedVms(name)) {
-            for (var row : read(vm.path("vm").asText(), "?all=true&vmId=" + vm.path("vmId").asText())) {
+            for (var row :
+                    read(vm.path("vm").asText(), "?all=true&vmId=" + vm.path("vmId").asText())) {
                 rows.add(row.put("deleted", vm.path("deleted").asText()));
             }
         }
@@ -40,7 +41,8 @@ public record BackupList(Session session) {
 
     /** Whether the name belongs to no VM now, but to a deleted one that left backups. */
     public boolean isDeleted(String name) throws InterruptedException {
-        return !deletedVms(Optional.of(name)).isEmpty() && session.client().find(ApiPaths.vm(name)).isEmpty();
+        return !deletedVms(Optional.of(name)).isEmpty()
+                && session.client().find(ApiPaths.vm(name)).isEmpty();
     }
 
     private List<JsonNode> deletedVms(Optional<String> name) throws InterruptedException {
@@ -60,7 +62,9 @@ public record BackupList(Session session) {
 
     public static List<ObjectNode> named(List<ObjectNode> rows, String name) {
         return rows.stream()
-                .filter(row -> row.path("name").asText().equals(name) || reference(row).equals(name.replaceFirst("/$", "")))
+                .filter(row ->
+                        row.path("name").asText().equals(name)
+                                || reference(row).equals(name.replaceFirst("/$", "")))
                 .toList();
     }
 
@@ -75,7 +79,10 @@ public record BackupList(Session session) {
                 .change(
                         "DELETE",
                         "%s/backups/%s?vmId=%s"
-                                .formatted(ApiPaths.vm(row.path("vm").asText()), ApiPaths.encoded(reference(row)), row.path("vmId").asText()));
+                                .formatted(
+                                        ApiPaths.vm(row.path("vm").asText()),
+                                        ApiPaths.encoded(reference(row)),
+                                        row.path("vmId").asText()));
     }
 
     /** Prints a table or JSON. Scripts get the unusable snapshots only with {@code all}. */
@@ -88,14 +95,39 @@ public record BackupList(Session session) {
         if (session.json()) {
             session.println(rows.toString());
         } else if (rows.isEmpty()) {
-            session.println(onlySnapshots ? "There are no snapshots." : "There are no backups or snapshots on servers that are up.");
+            session.println(
+                    onlySnapshots
+                            ? "There are no snapshots."
+                            : "There are no backups or snapshots on servers that are up.");
         } else {
             backups.forEach(BackupList::format);
             if (rows.get(0).has("deleted")) {
-                Table.print(session.out(), rows, "vm", "name", "created", "deleted", "type", "servers", "folder", "problem");
-                session.err().println("These belong to deleted VMs. To restore one: belay vm restore <folder>");
+                Table.print(
+                        session.out(),
+                        rows,
+                        "vm",
+                        "name",
+                        "created",
+                        "deleted",
+                        "type",
+                        "servers",
+                        "folder",
+                        "problem");
+                session.err()
+                        .println(
+                                "These belong to deleted VMs. To restore one: belay vm restore <folder>");
             } else {
-                Table.print(session.out(), rows, "vm", "name", "series", "created", "type", "sizeMiB", "servers", "problem");
+                Table.print(
+                        session.out(),
+                        rows,
+                        "vm",
+                        "name",
+                        "series",
+                        "created",
+                        "type",
+                        "sizeMiB",
+                        "servers",
+                        "problem");
             }
         }
     }

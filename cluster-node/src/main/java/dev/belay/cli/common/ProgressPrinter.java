@@ -21,7 +21,8 @@ final class ProgressPrinter {
         if (printed == null
                 || step.percent() != printed.percent()
                 || !step.waitingFor().equals(printed.waitingFor())
-                || (!step.bytes().equals(printed.bytes()) && System.nanoTime() - printedAt > BYTES_INTERVAL.toNanos())) {
+                || (!step.bytes().equals(printed.bytes())
+                        && System.nanoTime() - printedAt > BYTES_INTERVAL.toNanos())) {
             printed = step;
             printedAt = System.nanoTime();
             out.accept(step.summary());

@@ -116,7 +116,9 @@ public final class ImageCommand extends ApiCommand {
                 block -> {
                     var now = new ByteCount(done.addAndGet(block), length);
                     if (now.percent() > new ByteCount(now.done() - block, length).percent()) {
-                        session.report("Uploading %s: %d%% (%s)".formatted(name, now.percent(), now.text()));
+                        session.report(
+                                "Uploading %s: %d%% (%s)"
+                                        .formatted(name, now.percent(), now.text()));
                     }
                 };
         try (var in =

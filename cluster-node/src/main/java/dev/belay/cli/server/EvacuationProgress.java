@@ -1,12 +1,12 @@
 package dev.belay.cli.server;
 
-import dev.belay.cli.common.WaitLimit;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient.Answer;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.Session;
+import dev.belay.cli.common.WaitLimit;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.LinkedHashMap;

@@ -1,7 +1,5 @@
 package dev.belay.cli.server;
 
-import org.jspecify.annotations.Nullable;
-import dev.belay.cli.common.WaitLimit;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.client.ApiClient;
@@ -14,9 +12,10 @@ import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.LoadTable;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
-import java.time.Duration;
+import dev.belay.cli.common.WaitLimit;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -226,7 +225,8 @@ public final class ServerCommand extends ApiCommand {
                             names = "--timeout",
                             paramLabel = "<seconds>",
                             converter = Durations.Seconds.class,
-                            description = "Maximum time to wait. Default: 600, extended to cover copying disks or memory")
+                            description =
+                                    "Maximum time to wait. Default: 600, extended to cover copying disks or memory")
                     @Nullable Integer timeout) {
         return target.run(session -> {
             var path = ApiPaths.server(name);

@@ -40,7 +40,19 @@ public final class TasksCommand extends ApiCommand implements Callable<Integer> 
             } else {
                 var rows = answer.body().<JsonNode>deepCopy();
                 rows.forEach(task -> ((ObjectNode) task).put("progress", progress(task)));
-                session.print(answer, () -> Table.print(session.out(), rows, "id", "title", "startedAt", "state", "percent", "progress", "message"));
+                session.print(
+                        answer,
+                        () ->
+                                Table.print(
+                                        session.out(),
+                                        rows,
+                                        "id",
+                                        "title",
+                                        "startedAt",
+                                        "state",
+                                        "percent",
+                                        "progress",
+                                        "message"));
             }
         });
     }
@@ -50,7 +62,8 @@ public final class TasksCommand extends ApiCommand implements Callable<Integer> 
             return "waiting for " + task.path("waitingFor").asText();
         }
         return task.hasNonNull("bytes")
-                ? new ByteCount(task.path("bytes").asLong(), task.path("totalBytes").asLong()).text()
+                ? new ByteCount(task.path("bytes").asLong(), task.path("totalBytes").asLong())
+                        .text()
                 : "-";
     }
 }

@@ -45,7 +45,8 @@ final class AdoptionCommands {
         public Integer call() {
             var body =
                     ApiClient.MAPPER.createObjectNode().put("domain", domain).put("mirror", mirror);
-            (disks.original ? Optional.of("original") : disks.old).ifPresent(choice -> body.put("disks", choice));
+            (disks.original ? Optional.of("original") : disks.old)
+                    .ifPresent(choice -> body.put("disks", choice));
             takeName().ifPresent(name -> body.put("name", name));
             return run(session ->
                     finish(
@@ -66,12 +67,14 @@ final class AdoptionCommands {
                 arity = "0..1",
                 fallbackValue = "kept",
                 paramLabel = "e<N>",
-                description = "Continue with the disks that Belay kept when this VM was deleted. If there are several sets, select one by its latest epoch")
+                description =
+                        "Continue with the disks that Belay kept when this VM was deleted. If there are several sets, select one by its latest epoch")
         private Optional<String> old = Optional.empty();
 
         @Option(
                 names = "--with-original-disks",
-                description = "Use the files in the libvirt definition, even if Belay has newer disks")
+                description =
+                        "Use the files in the libvirt definition, even if Belay has newer disks")
         private boolean original;
     }
 

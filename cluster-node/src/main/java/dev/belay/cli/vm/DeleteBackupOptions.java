@@ -12,30 +12,43 @@ final class DeleteBackupOptions {
     @Option(names = "--remove-schedule", description = "Also remove its backup schedule")
     private boolean removeSchedule;
 
-    @Option(names = "--remove-snapshots", description = "Also remove its snapshots, permanently. Backups are kept")
+    @Option(
+            names = "--remove-snapshots",
+            description = "Also remove its snapshots, permanently. Backups are kept")
     private boolean removeSnapshots;
 
     /** Returns the snapshots to remove, which has to be asked while the VM exists. */
     List<ObjectNode> snapshots(Session session, String name) throws InterruptedException {
         return removeSnapshots
-                ? new BackupList(session).ofExisting(name).stream().filter(row -> row.path("snapshot").asBoolean()).toList()
+                ? new BackupList(session)
+                        .ofExisting(name).stream()
+                                .filter(row -> row.path("snapshot").asBoolean())
+                                .toList()
                 : List.of();
     }
 
     /** Runs after the deletion, so that a refused deletion removes nothing. */
-    void cleanUp(Session session, String name, List<ObjectNode> snapshots) throws InterruptedException {
-        boolean isScheduled = session.client().get("/backups").body().findValuesAsText("vm").contains(name);
+    void cleanUp(Session session, String name, List<ObjectNode> snapshots)
+            throws InterruptedException {
+        boolean isScheduled =
+                session.client().get("/backups").body().findValuesAsText("vm").contains(name);
         if (isScheduled && removeSchedule) {
             session.client().change("DELETE", ApiPaths.vm(name) + "/backup/plan");
         } else if (isScheduled) {
-            session.err().printf("Its backup schedule is kept. To remove it: belay vm backup %s --every never%n", name);
+            session.err()
+                    .printf(
+                            "Its backup schedule is kept. To remove it: belay vm backup %s --every never%n",
+                            name);
         }
         var list = new BackupList(session);
         for (var snapshot : snapshots) {
             list.remove(snapshot);
         }
         if (list.isDeleted(name)) {
-            session.err().println("To list the backups and snapshots that are kept: belay vm backups " + name);
+            session.err()
+                    .println(
+                            "To list the backups and snapshots that are kept: belay vm backups "
+                                    + name);
         }
     }
 }

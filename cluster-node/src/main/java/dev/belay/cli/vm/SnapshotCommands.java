@@ -83,10 +83,14 @@ final class SnapshotCommands {
                 description = "Remove this snapshot or backup of the VM, by name or directory")
         private Optional<String> remove = Optional.empty();
 
-        @Option(names = "--deleted", description = "Those of deleted VMs, even if a new VM has the name")
+        @Option(
+                names = "--deleted",
+                description = "Those of deleted VMs, even if a new VM has the name")
         private boolean deleted;
 
-        @Option(names = "--all", description = "With --json: include pending, failed and unavailable snapshots")
+        @Option(
+                names = "--all",
+                description = "With --json: include pending, failed and unavailable snapshots")
         private boolean all;
 
         @Override
@@ -98,9 +102,12 @@ final class SnapshotCommands {
                     list.print(isDeleted ? list.ofDeleted(name) : ofExisting(list), true, all);
                     return;
                 }
-                var path = ApiPaths.vm(name.orElse("")) + "/backups/" + ApiPaths.encoded(remove.get());
+                var path =
+                        ApiPaths.vm(name.orElse("")) + "/backups/" + ApiPaths.encoded(remove.get());
                 session.printLine(
-                        isDeleted ? list.remove(findDeleted(list, remove.get())) : session.client().change("DELETE", path),
+                        isDeleted
+                                ? list.remove(findDeleted(list, remove.get()))
+                                : session.client().change("DELETE", path),
                         () -> remove.get() + " was removed.");
             });
         }
@@ -116,13 +123,15 @@ final class SnapshotCommands {
             return rows;
         }
 
-        private ObjectNode findDeleted(BackupList list, String snapshot) throws InterruptedException {
+        private ObjectNode findDeleted(BackupList list, String snapshot)
+                throws InterruptedException {
             var matches = BackupList.named(list.ofDeleted(name), snapshot);
             if (matches.size() != 1) {
                 throw new CliException(
                         "Deleted VMs with this name have %d snapshots or backups named '%s'. Nothing was changed."
                                 .formatted(matches.size(), snapshot),
-                        "Specify a folder from: belay vm backups %s --deleted".formatted(name.orElseThrow()));
+                        "Specify a folder from: belay vm backups %s --deleted"
+                                .formatted(name.orElseThrow()));
             }
             return matches.getFirst();
         }
@@ -146,7 +155,10 @@ final class SnapshotCommands {
                 description = "Snapshot name, or the name or directory of one of this VM's backups")
         private String snapshot = "";
 
-        @Option(names = "--undo", description = "Return to the disks that the last revert replaced. The VM must be stopped, and its current disks are kept")
+        @Option(
+                names = "--undo",
+                description =
+                        "Return to the disks that the last revert replaced. The VM must be stopped, and its current disks are kept")
         private boolean undo;
 
         @Spec
@@ -163,7 +175,8 @@ final class SnapshotCommands {
         @Override
         public Integer call() {
             if (undo != snapshot.isEmpty()) {
-                throw new ParameterException(command.commandLine(), "Specify either <snapshot> or --undo");
+                throw new ParameterException(
+                        command.commandLine(), "Specify either <snapshot> or --undo");
             }
             if (undo) {
                 return run(this::undo);
@@ -202,7 +215,12 @@ final class SnapshotCommands {
                             .map(JsonNode::asText)
                             .collect(Collectors.joining(", "));
             return "Power off %s and discard all changes since %s%s?"
-                    .formatted(name, snapshot, detached.isEmpty() ? "" : ", detaching the disks added since (" + detached + ")");
+                    .formatted(
+                            name,
+                            snapshot,
+                            detached.isEmpty()
+                                    ? ""
+                                    : ", detaching the disks added since (" + detached + ")");
         }
 
         private void undo(Session session) throws InterruptedException {
@@ -210,7 +228,9 @@ final class SnapshotCommands {
             VmOutput.warn(session, answer.body());
             session.printLine(
                     answer,
-                    () -> "%1$s has its disks from before the revert again. To start it: belay vm start %1$s".formatted(name));
+                    () ->
+                            "%1$s has its disks from before the revert again. To start it: belay vm start %1$s"
+                                    .formatted(name));
         }
     }
 

@@ -8,7 +8,6 @@ import java.io.PrintWriter;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -25,7 +24,10 @@ final class VmBackupsCommand extends VmSubcommand {
     @Parameters(arity = "0..1", paramLabel = "<name>", description = "VM name")
     private Optional<String> name = Optional.empty();
 
-    @Option(names = "--deleted", description = "List the backups and snapshots of deleted VMs, even if a new VM has the name")
+    @Option(
+            names = "--deleted",
+            description =
+                    "List the backups and snapshots of deleted VMs, even if a new VM has the name")
     private boolean deleted;
 
     @Override
@@ -34,7 +36,10 @@ final class VmBackupsCommand extends VmSubcommand {
             return run(session -> {
                 var list = new BackupList(session);
                 boolean isDeleted = deleted || list.isDeleted(name.get());
-                list.print(isDeleted ? list.ofDeleted(name) : list.ofExisting(name.get()), false, false);
+                list.print(
+                        isDeleted ? list.ofDeleted(name) : list.ofExisting(name.get()),
+                        false,
+                        false);
             });
         }
         return run(session -> {

@@ -229,21 +229,29 @@ public final class VmCommand extends ApiCommand {
     @Command(description = "Start a VM.", mixinStandardHelpOptions = true)
     int start(
             @Mixin VmSelection which,
-            @Option(names = "--boot-from", paramLabel = "<drive>", description = "Boot once from the ISO in this CD drive")
+            @Option(
+                            names = "--boot-from",
+                            paramLabel = "<drive>",
+                            description = "Boot once from the ISO in this CD drive")
                     Optional<String> drive,
             @Mixin WaitOptions waiting) {
         var query = drive.map(name -> "?bootFrom=" + ApiPaths.encoded(name)).orElse("");
         return target.run(session ->
                 which.each(
                         session,
-                        name -> session.client().change("POST", ApiPaths.vm(name) + "/start" + query),
+                        name ->
+                                session.client()
+                                        .change("POST", ApiPaths.vm(name) + "/start" + query),
                         (name, answer) ->
                                 VmOutput.tell(
                                         session,
                                         waiting.until(VmStatus.RUNS, session, name, answer))));
     }
 
-    @Command(description = "Shut down a VM. Without --kill, a running backup, snapshot or verification finishes first.", mixinStandardHelpOptions = true)
+    @Command(
+            description =
+                    "Shut down a VM. Without --kill, a running backup, snapshot or verification finishes first.",
+            mixinStandardHelpOptions = true)
     int stop(
             @Mixin VmSelection which,
             @Option(
@@ -416,9 +424,9 @@ public final class VmCommand extends ApiCommand {
                                 mirrored.get().body().path("epoch").asLong() == 0
                                         ? "The VM never started, so any disks that were imported for it are removed."
                                         : mirrored.get().body().hasNonNull("adopted")
-                                        ? "The VM's mirrored disks were kept; their original files are outdated. To get it back, see 'Undo a deletion' in docs/libvirt.md."
-                                        : "The VM's mirrored disks were kept. To reuse them: belay vm create -f <file> --with-old-disks. To list or remove them: belay vm disks %s."
-                                                .formatted(name));
+                                                ? "The VM's mirrored disks were kept; their original files are outdated. To get it back, see 'Undo a deletion' in docs/libvirt.md."
+                                                : "The VM's mirrored disks were kept. To reuse them: belay vm create -f <file> --with-old-disks. To list or remove them: belay vm disks %s."
+                                                        .formatted(name));
             }
             backups.cleanUp(session, name, snapshots);
         });

@@ -1,11 +1,11 @@
 package dev.belay.cli.vm;
 
-import dev.belay.cli.common.WaitLimit;
 import dev.belay.cli.client.ApiClient.Answer;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.Session;
+import dev.belay.cli.common.WaitLimit;
 import java.time.Duration;
 import java.util.Set;
 import java.util.function.Predicate;

@@ -24,7 +24,9 @@ final class VmVerifyCommand extends VmSubcommand {
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private String name;
 
-    @Option(names = "--no-repair", description = "Only report differences. The next resync or live migration repairs them")
+    @Option(
+            names = "--no-repair",
+            description = "Only report differences. The next resync or live migration repairs them")
     private boolean noRepair;
 
     private boolean stillDiffers;

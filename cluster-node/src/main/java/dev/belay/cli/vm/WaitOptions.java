@@ -1,10 +1,9 @@
 package dev.belay.cli.vm;
 
-import dev.belay.cli.common.WaitLimit;
 import dev.belay.cli.client.ApiClient.Answer;
 import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Session;
-import java.time.Duration;
+import dev.belay.cli.common.WaitLimit;
 import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -54,10 +53,7 @@ final class WaitOptions {
             Set<String> states, Predicate<Answer> also, Session session, String name, Answer answer)
             throws InterruptedException {
         return wait
-                ? new VmProgress(
-                                session,
-                                name,
-                                new WaitLimit(seconds, defaultSeconds))
+                ? new VmProgress(session, name, new WaitLimit(seconds, defaultSeconds))
                         .until(states, also)
                 : answer;
     }

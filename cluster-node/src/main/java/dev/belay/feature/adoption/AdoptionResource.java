@@ -76,7 +76,8 @@ record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Re
                                                 "the VM's name in libvirt"),
                                         fields.text("name", MAX_NAME).map(VmResource::name),
                                         fields.flag("mirror", false),
-                                        fields.text("disks", MAX_NAME).map(AdoptionResource::diskChoice),
+                                        fields.text("disks", MAX_NAME)
+                                                .map(AdoptionResource::diskChoice),
                                         dryRun));
         api.reader()
                 .versionRefusal(SINCE)
@@ -95,7 +96,8 @@ record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Re
         if (!text.matches("original|kept|e[0-9]{1,18}")) {
             throw new ProblemException(
                     Problem.Code.INVALID_PARAMETER,
-                    "'%s' does not select any disks.".formatted(Fields.shown(text)) + VmResource.UNCHANGED,
+                    "'%s' does not select any disks.".formatted(Fields.shown(text))
+                            + VmResource.UNCHANGED,
                     "Use original, kept, or an epoch such as e7.");
         }
         return text;
@@ -152,7 +154,13 @@ record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Re
                             }
                             try {
                                 var vms = new VmCreator(api, caller);
-                                new Job(api, vms::refuseConflicts, vms::request, vms::orphanedDisks, files, started)
+                                new Job(
+                                                api,
+                                                vms::refuseConflicts,
+                                                vms::request,
+                                                vms::orphanedDisks,
+                                                files,
+                                                started)
                                         .run(work);
                             } finally {
                                 JOBS.release();

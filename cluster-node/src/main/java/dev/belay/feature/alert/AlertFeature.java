@@ -74,7 +74,12 @@ public final class AlertFeature {
                                 Stream.concat(
                                                 Stream.concat(
                                                         alerts.problems().stream(),
-                                                        node.hypervisor().stream().flatMap(server -> server.concerns(self.name()).stream())),
+                                                        node.hypervisor().stream()
+                                                                .flatMap(server ->
+                                                                        server
+                                                                                .concerns(
+                                                                                        self.name())
+                                                                                .stream())),
                                                 validity
                                                         .flatMap(period ->
                                                                 period.ofCertificate(

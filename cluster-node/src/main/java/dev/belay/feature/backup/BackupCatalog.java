@@ -60,7 +60,8 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
             String vmId,
             List<String> detaches) {
         boolean isCalled(String text) {
-            return name.equals(text) || (!folder.isEmpty() && text.replaceFirst("/$", "").equals(folder));
+            return name.equals(text)
+                    || (!folder.isEmpty() && text.replaceFirst("/$", "").equals(folder));
         }
     }
 
@@ -112,7 +113,8 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
         if (record.folder().isEmpty()) {
             return record.failed() ? State.FAILED : State.SAVING;
         }
-        boolean isMember = reader.nodes().stream().anyMatch(node -> node.name().equals(record.node()));
+        boolean isMember =
+                reader.nodes().stream().anyMatch(node -> node.name().equals(record.node()));
         return isMember && !answered.contains(record.node()) ? State.UNAVAILABLE : State.MISSING;
     }
 
@@ -123,7 +125,8 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
                     case UNAVAILABLE ->
                             "It is on server %s, which is not responding".formatted(record.node());
                     case MISSING ->
-                            "%s was not found on server %s".formatted(record.folder(), record.node());
+                            "%s was not found on server %s"
+                                    .formatted(record.folder(), record.node());
                     case FAILED, SAVED -> record.error();
                 };
         return new BackupView(
@@ -141,7 +144,8 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
                 List.of());
     }
 
-    private static BackupView view(BackupOwner owner, ListedBackup backup, List<ServerName> servers) {
+    private static BackupView view(
+            BackupOwner owner, ListedBackup backup, List<ServerName> servers) {
         return new BackupView(
                 backup.snapshot().orElse(backup.name()),
                 backup.snapshot().isPresent(),

@@ -38,7 +38,10 @@ public final class BackupFeature {
         var history = node.model().backupHistory();
         var recorder =
                 new SnapshotRecorder(
-                        node.reader(), node.entities(), history.owners(), node.settings().self().name());
+                        node.reader(),
+                        node.entities(),
+                        history.owners(),
+                        node.settings().self().name());
         var guard = new ClusterRemovalGuard(node.reader(), node.entities());
         node.hypervisor().ifPresent(server -> server.backups().guardWith(guard));
         return new Feature(
@@ -67,7 +70,8 @@ public final class BackupFeature {
                         });
     }
 
-    public static List<Resource> resources(ApiContext api, Backups backups, BackupHistory history, SnapshotRecorder recorder) {
+    public static List<Resource> resources(
+            ApiContext api, Backups backups, BackupHistory history, SnapshotRecorder recorder) {
         var starting = new BackupResource(api, backups);
         var catalog = new BackupCatalog(api.reader(), api.servers());
         var snapshots = new SnapshotResource(api, starting, catalog, history.owners(), recorder);

@@ -39,7 +39,8 @@ final class BackupReconciler {
     }
 
     PeriodicTask task() {
-        return new PeriodicTask("backup-records", "update the backup records", INTERVAL, () -> INTERVAL, this::run);
+        return new PeriodicTask(
+                "backup-records", "update the backup records", INTERVAL, () -> INTERVAL, this::run);
     }
 
     private void run() {
@@ -54,7 +55,9 @@ final class BackupReconciler {
             restartInheritedSchedules();
             if (System.nanoTime() - nextScan >= 0) {
                 nextScan = System.nanoTime() + RESCAN.toNanos();
-                owners.all().stream().filter(owner -> !scanned.contains(owner.id())).forEach(this::scan);
+                owners.all().stream()
+                        .filter(owner -> !scanned.contains(owner.id()))
+                        .forEach(this::scan);
             }
         }
     }
@@ -63,7 +66,10 @@ final class BackupReconciler {
         for (var plan : node.reader().state(Singletons.BACKUPS).all()) {
             if (owners.hasInheritedSchedule(plan.vm())) {
                 var restart = new BackupPlanInput.RestartSchedule(plan.vm(), plan.since());
-                var _ = Waiting.reply(node.entities().request(Singletons.BACKUPS, restart, Optional.empty()));
+                var _ =
+                        Waiting.reply(
+                                node.entities()
+                                        .request(Singletons.BACKUPS, restart, Optional.empty()));
             }
         }
     }
@@ -97,8 +103,10 @@ final class BackupReconciler {
     /** Reads the owner again, because the snapshot may have been removed during the scan. */
     private boolean isUnrecorded(BackupCatalog.BackupView found) {
         var owner = owners.withId(found.vmId()).orElseThrow();
-        return owner.backups().keySet().stream().anyMatch(name -> found.folder().endsWith("/" + name))
-                && owner.snapshots().stream().noneMatch(known -> known.folder().equals(found.folder()));
+        return owner.backups().keySet().stream()
+                        .anyMatch(name -> found.folder().endsWith("/" + name))
+                && owner.snapshots().stream()
+                        .noneMatch(known -> known.folder().equals(found.folder()));
     }
 
     private static Instant created(BackupCatalog.BackupView found) {

@@ -144,7 +144,11 @@ record BackupStarter(
     private CompletionStage<Reply<GuestStreams>> hold(BackupJob job, Reply<GuestStreams> answer) {
         boolean isSnapshot = job.history().flatMap(known -> known.options().snapshot()).isPresent();
         return job.disks() instanceof BackupJob.InUse(var copy)
-                ? new DiskHold(reader, entities).after(answer, isSnapshot ? DiskJob.Kind.SNAPSHOT : DiskJob.Kind.BACKUP, copy)
+                ? new DiskHold(reader, entities)
+                        .after(
+                                answer,
+                                isSnapshot ? DiskJob.Kind.SNAPSHOT : DiskJob.Kind.BACKUP,
+                                copy)
                 : CompletableFuture.completedFuture(answer);
     }
 

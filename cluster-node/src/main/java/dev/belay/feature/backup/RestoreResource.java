@@ -59,7 +59,9 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
                 request,
                 "Revert %s to %s".formatted(vm, Query.shown(to)),
                 vm,
-                snapshots.owner(vm, query).thenCompose(owner -> use(owner, to, reverting(owner, request))));
+                snapshots
+                        .owner(vm, query)
+                        .thenCompose(owner -> use(owner, to, reverting(owner, request))));
     }
 
     private Commit reverting(BackupOwner owner, HttpRequest request) {
@@ -68,9 +70,14 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
                 VmResource.finder(api)
                         .apply(vm)
                         .thenCompose(now -> {
-                            if (!history.owners().of(vm).orElseThrow().vmIds().equals(owner.vmIds())) {
+                            if (!history.owners()
+                                    .of(vm)
+                                    .orElseThrow()
+                                    .vmIds()
+                                    .equals(owner.vmIds())) {
                                 throw SnapshotResource.conflict(
-                                        "VM '%s' was replaced during the verification.".formatted(vm),
+                                        "VM '%s' was replaced during the verification."
+                                                .formatted(vm),
                                         "List its snapshots: belay vm snapshots " + vm);
                             }
                             return restorer(request).revert(now, spec, bytes);
@@ -97,7 +104,8 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
                 request,
                 "Clone %s as %s".formatted(vm, copy),
                 vm,
-                snapshots.owner(vm, query)
+                snapshots
+                        .owner(vm, query)
                         .thenCompose(owner ->
                                 from.isPresent()
                                         ? use(owner, from.get(), unlessPruning(vm, request, create))
@@ -108,12 +116,22 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
     private Commit unlessPruning(VmName vm, HttpRequest request, Commit commit) {
         return api.reader().version() >= BackupLocks.SINCE
                 ? commit
-                : (spec, bytes) -> restorer(request).requireIdle(vm).thenCompose(_ -> commit.run(spec, bytes));
+                : (spec, bytes) ->
+                        restorer(request).requireIdle(vm).thenCompose(_ -> commit.run(spec, bytes));
     }
 
-    private CompletionStage<Source<ByteString, ?>> useNewSnapshot(BackupOwner owner, VmName copy, Commit commit) {
-        return snapshots.take(owner, "clone-%s-%d".formatted(copy, Instant.now().getEpochSecond()))
-                .thenApply(lines -> Tasks.then(lines, saved -> use(new ServerName(saved.server()), saved.folder(), commit)));
+    private CompletionStage<Source<ByteString, ?>> useNewSnapshot(
+            BackupOwner owner, VmName copy, Commit commit) {
+        return snapshots
+                .take(owner, "clone-%s-%d".formatted(copy, Instant.now().getEpochSecond()))
+                .thenApply(lines ->
+                        Tasks.then(
+                                lines,
+                                saved ->
+                                        use(
+                                                new ServerName(saved.server()),
+                                                saved.folder(),
+                                                commit)));
     }
 
     private CompletionStage<HttpResponse> restore(String name, HttpRequest request) {
@@ -150,8 +168,10 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
         };
     }
 
-    private CompletionStage<Source<ByteString, ?>> use(BackupOwner owner, String name, Commit commit) {
-        return snapshots.catalog()
+    private CompletionStage<Source<ByteString, ?>> use(
+            BackupOwner owner, String name, Commit commit) {
+        return snapshots
+                .catalog()
                 .find(owner, name)
                 .thenCompose(backup -> {
                     if (backup.problem().isPresent()) {
@@ -159,7 +179,9 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
                                 "'%s' %s: %s"
                                         .formatted(
                                                 backup.name(),
-                                                backup.servers().isEmpty() ? "cannot be used" : "is damaged",
+                                                backup.servers().isEmpty()
+                                                        ? "cannot be used"
+                                                        : "is damaged",
                                                 Carrier.sentence(backup.problem().get())),
                                 "Choose another one: belay vm backups " + owner.vm());
                     }
@@ -167,9 +189,15 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
                 });
     }
 
-    private CompletionStage<Source<ByteString, ?>> use(ServerName server, String folder, Commit commit) {
+    private CompletionStage<Source<ByteString, ?>> use(
+            ServerName server, String folder, Commit commit) {
         return new BackupPins(api)
-                .during(folder, () -> verify(server, folder).thenApply(lines -> Tasks.then(lines, last -> run(commit, last))));
+                .during(
+                        folder,
+                        () ->
+                                verify(server, folder)
+                                        .thenApply(lines ->
+                                                Tasks.then(lines, last -> run(commit, last))));
     }
 
     private CompletionStage<Source<ByteString, ?>> verify(ServerName server, String folder) {
@@ -183,7 +211,9 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
     private static CompletionStage<Source<ByteString, ?>> run(Commit commit, Progress verified) {
         try {
             var fields = Json.MAPPER.readTree(verified.text());
-            return commit.run(fields.withObjectProperty("specification"), fields.path("restoredBytes").asLong());
+            return commit.run(
+                    fields.withObjectProperty("specification"),
+                    fields.path("restoredBytes").asLong());
         } catch (JsonProcessingException e) {
             throw new UncheckedIOException(e);
         }
@@ -194,8 +224,12 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
     }
 
     private CompletionStage<HttpResponse> task(
-            HttpRequest request, String title, VmName vm, CompletionStage<Source<ByteString, ?>> started) {
-        return started.thenApply(lines -> api.tasks().answer(request, title, Optional.of(vm), lines));
+            HttpRequest request,
+            String title,
+            VmName vm,
+            CompletionStage<Source<ByteString, ?>> started) {
+        return started.thenApply(
+                lines -> api.tasks().answer(request, title, Optional.of(vm), lines));
     }
 
     private static Source<ByteString, ?> done(VmName vm, Optional<String> warning) {

@@ -52,7 +52,9 @@ public final class SnapshotRecorder {
 
     /** Reserves the name, starts the snapshot, and records how its progress stream ends. */
     CompletionStage<Source<ByteString, ?>> take(
-            BackupOwner owner, String name, Supplier<CompletionStage<Source<ByteString, ?>>> start) {
+            BackupOwner owner,
+            String name,
+            Supplier<CompletionStage<Source<ByteString, ?>>> start) {
         if (reader.version() < SnapshotRecord.SINCE) {
             return start.get();
         }
@@ -76,7 +78,8 @@ public final class SnapshotRecorder {
                 .thenApply(lines -> follow(vm, attempt, lines));
     }
 
-    private Source<ByteString, ?> follow(VmName vm, SnapshotRecord attempt, Source<ByteString, ?> lines) {
+    private Source<ByteString, ?> follow(
+            VmName vm, SnapshotRecord attempt, Source<ByteString, ?> lines) {
         return lines.mapAsync(1, line -> observe(vm, attempt, line).thenApply(_ -> line))
                 .watchTermination((_, over) ->
                         over.handle((_, failure) ->
@@ -112,7 +115,10 @@ public final class SnapshotRecorder {
                         Optional.empty(),
                         () ->
                                 record.failed()
-                                        ? records(record.vmId()).noneMatch(old -> old.pending() && old.id().equals(record.id()))
+                                        ? records(record.vmId())
+                                                .noneMatch(old ->
+                                                        old.pending()
+                                                                && old.id().equals(record.id()))
                                         : records(record.vmId()).anyMatch(record::equals))
                 .thenApply(isStored -> {
                     if (isStored && !record.pending()) {
@@ -133,7 +139,8 @@ public final class SnapshotRecorder {
                         () -> records(owner.id()).noneMatch(old -> old.isReplacedBy(name, folder)));
     }
 
-    private CompletionStage<Boolean> commit(BackupPlanInput input, Optional<Asked> by, BooleanSupplier isVisible) {
+    private CompletionStage<Boolean> commit(
+            BackupPlanInput input, Optional<Asked> by, BooleanSupplier isVisible) {
         return entities.request(Singletons.BACKUPS, input, by)
                 .handleAsync(
                         (_, _) -> Waiting.until(CATCH_UP, POLL_MILLIS, isVisible),
@@ -148,18 +155,26 @@ public final class SnapshotRecorder {
     void endAbandoned(boolean isLeader) {
         // Read first: an attempt leaves this map only after it has stopped being pending.
         var before = Map.copyOf(attempts);
-        owners.pendingSnapshots().forEach((pending, vm) -> {
-            var lost = pending.failedWith(
-                    "Node %s, which ran its task, restarted or became unreachable".formatted(pending.node()));
-            var outcome = attempts.getOrDefault(pending.id(), before.getOrDefault(pending.id(), lost));
-            boolean isResponsible = pending.node().equals(self) || (isLeader && !isReachable(pending.node()));
-            if (isResponsible && !outcome.pending()) {
-                var _ = Waiting.reply(record(vm, outcome));
-            }
-        });
+        owners.pendingSnapshots()
+                .forEach((pending, vm) -> {
+                    var lost =
+                            pending.failedWith(
+                                    "Node %s, which ran its task, restarted or became unreachable"
+                                            .formatted(pending.node()));
+                    var outcome =
+                            attempts.getOrDefault(
+                                    pending.id(), before.getOrDefault(pending.id(), lost));
+                    boolean isResponsible =
+                            pending.node().equals(self)
+                                    || (isLeader && !isReachable(pending.node()));
+                    if (isResponsible && !outcome.pending()) {
+                        var _ = Waiting.reply(record(vm, outcome));
+                    }
+                });
     }
 
     private boolean isReachable(ServerName name) {
-        return reader.nodes().stream().anyMatch(node -> node.name().equals(name) && node.reachable());
+        return reader.nodes().stream()
+                .anyMatch(node -> node.name().equals(name) && node.reachable());
     }
 }

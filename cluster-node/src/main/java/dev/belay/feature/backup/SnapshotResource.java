@@ -63,7 +63,9 @@ record SnapshotResource(
     CompletionStage<BackupOwner> owner(VmName vm, Query query) {
         var id = query.text("vmId");
         if (id.isEmpty()) {
-            return VmResource.finder(api).apply(vm).thenApplyAsync(_ -> existing(vm), Thread::startVirtualThread);
+            return VmResource.finder(api)
+                    .apply(vm)
+                    .thenApplyAsync(_ -> existing(vm), Thread::startVirtualThread);
         }
         return CompletableFuture.completedFuture(
                 owners.withId(id.get())
@@ -71,13 +73,16 @@ record SnapshotResource(
                         .orElseThrow(() ->
                                 new ProblemException(
                                         Problem.Code.VM_NOT_FOUND,
-                                        "No VM named '%s' has had the ID '%s'.".formatted(vm, Query.shown(id.get())),
+                                        "No VM named '%s' has had the ID '%s'."
+                                                .formatted(vm, Query.shown(id.get())),
                                         "List deleted VMs: GET /api/v1/backups/deleted")));
     }
 
     /** This node may not yet have read of a VM that was just created. */
     private BackupOwner existing(VmName vm) {
-        if (!Waiting.until(CATCH_UP, () -> owners.of(vm).filter(owner -> owner.deleted().isEmpty()).isPresent())) {
+        if (!Waiting.until(
+                CATCH_UP,
+                () -> owners.of(vm).filter(owner -> owner.deleted().isEmpty()).isPresent())) {
             throw new ProblemException(Faults.notAnswering(new TimeoutException()));
         }
         return owners.of(vm).orElseThrow();
@@ -89,7 +94,11 @@ record SnapshotResource(
         boolean all = query.flag("all", false);
         return owner(VmResource.name(name), query)
                 .thenCompose(catalog::of)
-                .thenApply(found -> found.stream().filter(backup -> all || backup.state() == BackupCatalog.State.SAVED).toList())
+                .thenApply(found ->
+                        found.stream()
+                                .filter(backup ->
+                                        all || backup.state() == BackupCatalog.State.SAVED)
+                                .toList())
                 .thenCompose(api::show);
     }
 
@@ -98,8 +107,14 @@ record SnapshotResource(
         var caller = Caller.of(request);
         return api.show(
                 owners.all().stream()
-                        .filter(owner -> owner.deleted().isPresent() && caller.mayAskFor(owner.vm()))
-                        .map(owner -> new DeletedVm(owner.vm(), owner.id(), owner.deleted().orElseThrow(), owner.targets()))
+                        .filter(owner ->
+                                owner.deleted().isPresent() && caller.mayAskFor(owner.vm()))
+                        .map(owner ->
+                                new DeletedVm(
+                                        owner.vm(),
+                                        owner.id(),
+                                        owner.deleted().orElseThrow(),
+                                        owner.targets()))
                         .sorted(Comparator.comparing(DeletedVm::deleted).reversed())
                         .toList());
     }
@@ -140,7 +155,10 @@ record SnapshotResource(
                         .orElse(BackupOrder.LOCAL_SNAPSHOTS);
         return catalog.of(owner)
                 .thenCompose(listed -> {
-                    var all = listed.stream().filter(backup -> backup.state() != BackupCatalog.State.FAILED).toList();
+                    var all =
+                            listed.stream()
+                                    .filter(backup -> backup.state() != BackupCatalog.State.FAILED)
+                                    .toList();
                     var hint = "belay vm snapshots %s --remove <name>".formatted(vm);
                     if (all.stream().anyMatch(backup -> backup.name().equals(label))) {
                         throw conflict(
@@ -156,7 +174,9 @@ record SnapshotResource(
                     return recorder.take(
                             owner,
                             label,
-                            () -> backups.start(vm, to, 0, BackupOptions.ofSnapshot(label)).thenApply(GuestStreams::listening));
+                            () ->
+                                    backups.start(vm, to, 0, BackupOptions.ofSnapshot(label))
+                                            .thenApply(GuestStreams::listening));
                 });
     }
 
@@ -168,11 +188,13 @@ record SnapshotResource(
                                 .thenCompose(backup -> remove(owner, backup, Caller.of(request))));
     }
 
-    private CompletionStage<HttpResponse> remove(BackupOwner owner, BackupCatalog.BackupView backup, Caller caller) {
+    private CompletionStage<HttpResponse> remove(
+            BackupOwner owner, BackupCatalog.BackupView backup, Caller caller) {
         if (!backup.snapshot()) {
             BackupResource.mustBeForAllVms(caller);
         }
-        if (!api.reader().isCurrent() || BackupOrders.needed(api.reader()).contains(backup.folder())) {
+        if (!api.reader().isCurrent()
+                || BackupOrders.needed(api.reader()).contains(backup.folder())) {
             throw conflict(
                     "A VM may still have to start from '%s'.".formatted(backup.name()),
                     "Start the reverted or cloned VM once, and try again.");
@@ -181,13 +203,25 @@ record SnapshotResource(
                 switch (backup.state()) {
                     case SAVED -> deleteFiles(backup);
                     case FAILED, MISSING -> CompletableFuture.allOf();
-                    case SAVING -> throw cannotRemove(backup, backup.problem().orElseThrow(), "Wait for its task, or cancel it: belay tasks");
-                    case UNAVAILABLE -> throw cannotRemove(backup, backup.problem().orElseThrow(), "Bring that server back, or remove it from the cluster.");
+                    case SAVING ->
+                            throw cannotRemove(
+                                    backup,
+                                    backup.problem().orElseThrow(),
+                                    "Wait for its task, or cancel it: belay tasks");
+                    case UNAVAILABLE ->
+                            throw cannotRemove(
+                                    backup,
+                                    backup.problem().orElseThrow(),
+                                    "Bring that server back, or remove it from the cluster.");
                 };
-        return deleted.thenCompose(_ -> recorder.remove(owner, backup.name(), backup.folder(), caller))
+        return deleted.thenCompose(
+                        _ -> recorder.remove(owner, backup.name(), backup.folder(), caller))
                 .thenApply(isRecorded -> {
                     if (!isRecorded) {
-                        throw cannotRemove(backup, "Its files are gone, but the cluster did not confirm the removal", "Try again.");
+                        throw cannotRemove(
+                                backup,
+                                "Its files are gone, but the cluster did not confirm the removal",
+                                "Try again.");
                     }
                     return Answers.json(200, backup);
                 });
@@ -201,14 +235,20 @@ record SnapshotResource(
                         REMOVE_TIMEOUT)
                 .thenAccept(answer -> {
                     if (answer.refusal().isPresent()) {
-                        throw cannotRemove(backup, answer.refusal().get(), "Try again when no restore is using it and its storage is writable.");
+                        throw cannotRemove(
+                                backup,
+                                answer.refusal().get(),
+                                "Try again when no restore is using it and its storage is writable.");
                     }
                 });
     }
 
-    private static ProblemException cannotRemove(BackupCatalog.BackupView backup, String cause, String remedy) {
+    private static ProblemException cannotRemove(
+            BackupCatalog.BackupView backup, String cause, String remedy) {
         return new ProblemException(
-                Problem.Code.CONFLICT, "Cannot remove '%s': %s".formatted(backup.name(), Carrier.sentence(cause)), remedy);
+                Problem.Code.CONFLICT,
+                "Cannot remove '%s': %s".formatted(backup.name(), Carrier.sentence(cause)),
+                remedy);
     }
 
     static String required(Query query, String name) {

@@ -80,7 +80,11 @@ public final class ImageTransfer {
      * @param progress gets the bytes received so far
      */
     void receive(
-            InputStream in, long length, Path file, ExpectedChecksum expected, LongConsumer progress)
+            InputStream in,
+            long length,
+            Path file,
+            ExpectedChecksum expected,
+            LongConsumer progress)
             throws IOException {
         sweep();
         Files.createDirectories(

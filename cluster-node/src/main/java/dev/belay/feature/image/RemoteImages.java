@@ -46,7 +46,9 @@ record RemoteImages(
                                         response.length(),
                                         file,
                                         expected,
-                                        done -> progress.bytes(done, Math.max(0, response.length())));
+                                        done ->
+                                                progress.bytes(
+                                                        done, Math.max(0, response.length())));
                             }
                         });
         return releasing(Tasks.then(downloading, _ -> add(name, file, by)), file);
@@ -66,7 +68,13 @@ record RemoteImages(
                             }
                             long length = Files.size(file);
                             var done = new AtomicLong();
-                            expected.verify(Checksum.of(file, block -> progress.bytes(done.addAndGet(block), length)).sha256());
+                            expected.verify(
+                                    Checksum.of(
+                                                    file,
+                                                    block ->
+                                                            progress.bytes(
+                                                                    done.addAndGet(block), length))
+                                            .sha256());
                         });
         return releasing(
                 Tasks.then(

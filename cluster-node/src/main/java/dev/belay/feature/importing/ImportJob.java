@@ -44,7 +44,6 @@ final class ImportJob implements GuestLine {
     private final StepNews news = new StepNews();
     private final CountDownLatch hasClient = new CountDownLatch(1);
 
-    
     /** How many VMs the cluster has been asked to create. */
     private int requested;
 

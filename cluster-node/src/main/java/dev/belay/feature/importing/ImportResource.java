@@ -82,17 +82,20 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
                     });
         }
         var creator = new VmCreator(api, caller);
-        var checked = plan.thenCompose(read -> check(read, creator, files.server()).thenApply(_ -> read));
+        var checked =
+                plan.thenCompose(read -> check(read, creator, files.server()).thenApply(_ -> read));
         var title = "Import " + Fields.shown(String.valueOf(wish.path().getFileName()));
         // If the checks take long, the job waits for them, and reports a refusal in its stream.
         return awaitBriefly(checked)
                 .thenApply(_ -> GuestStreams.here(ImportJob.start(checked, files, creator)))
-                .thenApply(job -> api.tasks().answer(request, title, Optional.empty(), job.listening()));
+                .thenApply(job ->
+                        api.tasks().answer(request, title, Optional.empty(), job.listening()));
     }
 
     /** Completes like the plan, or normally when the HTTP response cannot wait any longer. */
     private static CompletionStage<?> awaitBriefly(CompletableFuture<ImportPlan> plan) {
-        return plan.thenApply(_ -> true).completeOnTimeout(false, READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+        return plan.thenApply(_ -> true)
+                .completeOnTimeout(false, READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     private CompletionStage<?> check(ImportPlan plan, VmCreator creator, ServerName self) {

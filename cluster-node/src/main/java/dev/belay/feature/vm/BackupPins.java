@@ -57,7 +57,10 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, Carrier 
     <T> CompletionStage<T> around(List<VmSpec> specs, Supplier<CompletionStage<T>> commit) {
         var work = commit;
         for (var folder :
-                specs.stream().flatMap(spec -> BackupSources.of(spec).stream()).distinct().toList()) {
+                specs.stream()
+                        .flatMap(spec -> BackupSources.of(spec).stream())
+                        .distinct()
+                        .toList()) {
             var inner = work;
             work = () -> around(folder, inner);
         }

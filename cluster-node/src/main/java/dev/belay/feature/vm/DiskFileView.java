@@ -80,7 +80,8 @@ public record DiskFileView(
                     file,
                     Optional.empty(),
                     false,
-                    "Kept until VM '%s' has run from its reverted or restored disks".formatted(file.vm()));
+                    "Kept until VM '%s' has run from its reverted or restored disks"
+                            .formatted(file.vm()));
         }
         return left(
                 server,

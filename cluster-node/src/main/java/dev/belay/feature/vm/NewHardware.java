@@ -53,11 +53,13 @@ record NewHardware(ClusterReader reader) {
     /** Returns the request for a VM that {@code vm show} or a backup describes. */
     VmSpec forCopy(VmSpec spec) {
         return BootOrder.withoutDetached(spec)
-                .withHardware(spec.hardware().withFlags(flags(spec).restorable()).withoutDefaults());
+                .withHardware(
+                        spec.hardware().withFlags(flags(spec).restorable()).withoutDefaults());
     }
 
     VmSpec forChange(VmSpec wish, VmSpec now) {
-        return settled(wish, wish.hardware().settled(now.hardware(), fresh(wish, now.hardware())), now);
+        return settled(
+                wish, wish.hardware().settled(now.hardware(), fresh(wish, now.hardware())), now);
     }
 
     static VmSpec withDevicesOf(VmSpec wish, VmSpec now) {
@@ -74,7 +76,9 @@ record NewHardware(ClusterReader reader) {
 
     /** During an update, such a specification cannot even be sent to a server for checking. */
     void requireSupported(VmSpec spec) {
-        if (spec.slots().isEmpty() && spec.bootOrder().isEmpty() && spec.hardware().flags().isEmpty()) {
+        if (spec.slots().isEmpty()
+                && spec.bootOrder().isEmpty()
+                && spec.hardware().flags().isEmpty()) {
             return;
         }
         reader.versionRefusal(SLOTS_SINCE)
@@ -97,11 +101,13 @@ record NewHardware(ClusterReader reader) {
 
     /** The flags depend on the CPU model, which comes from {@code base} if the request omits it. */
     private Hardware fresh(VmSpec spec, Hardware base) {
-        var fresh = Hardware.LEGACY
-                .withCpu(level(spec))
-                .withUuid(Optional.of(UUID.randomUUID().toString()))
-                .withGenerationId(Optional.of(UUID.randomUUID().toString()));
-        return fresh.withFlags(flags(spec.withHardware(spec.hardware().settled(base, fresh))).automatic());
+        var fresh =
+                Hardware.LEGACY
+                        .withCpu(level(spec))
+                        .withUuid(Optional.of(UUID.randomUUID().toString()))
+                        .withGenerationId(Optional.of(UUID.randomUUID().toString()));
+        return fresh.withFlags(
+                flags(spec.withHardware(spec.hardware().settled(base, fresh))).automatic());
     }
 
     private Optional<String> level(VmSpec spec) {

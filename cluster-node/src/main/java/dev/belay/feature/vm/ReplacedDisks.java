@@ -24,12 +24,15 @@ final class ReplacedDisks {
     static Remains of(Vm vm, Optional<Vm> before) {
         var name = vm.spec().name();
         return before.flatMap(old ->
-                        DiskChange.remains(old).stream().filter(disks -> !old.past().kept().contains(disks)).findFirst())
+                        DiskChange.remains(old).stream()
+                                .filter(disks -> !old.past().kept().contains(disks))
+                                .findFirst())
                 .filter(vm.past().kept()::contains)
                 .orElseThrow(() ->
                         new ProblemException(
                                 Problem.Code.CONFLICT,
-                                "VM '%s' has no revert to undo.".formatted(name) + VmResource.UNCHANGED,
+                                "VM '%s' has no revert to undo.".formatted(name)
+                                        + VmResource.UNCHANGED,
                                 "List its disk files: belay vm disks " + name));
     }
 
@@ -48,7 +51,8 @@ final class ReplacedDisks {
         }
         throw new ProblemException(
                 Problem.Code.CONFLICT,
-                "The disks from before the revert were removed, or their servers (%s) are down.".formatted(servers(disks))
+                "The disks from before the revert were removed, or their servers (%s) are down."
+                                .formatted(servers(disks))
                         + VmResource.UNCHANGED,
                 "List the files: belay vm disks " + vm);
     }
@@ -69,10 +73,12 @@ final class ReplacedDisks {
         for (var name : onlyIn(changed, vm.spec())) {
             var namesakes =
                     vm.past().kept().stream()
-                            .filter(old -> old.disks().stream().anyMatch(disk -> disk.name().equals(name)))
+                            .filter(old ->
+                                    old.disks().stream().anyMatch(disk -> disk.name().equals(name)))
                             .toList();
             if (!namesakes.isEmpty()
-                    && namesakes.stream().noneMatch(old -> old.taken() && vm.past().owns(old.last()))) {
+                    && namesakes.stream()
+                            .noneMatch(old -> old.taken() && vm.past().owns(old.last()))) {
                 warnings.add(
                         "Disk '%1$s' is a new disk. The data of the earlier '%1$s' was set aside on %2$s by a revert, restore or deletion. Find its files with belay vm disks %3$s, or undo a revert with belay vm revert %3$s --undo."
                                 .formatted(name, servers(namesakes.getFirst()), changed.name()));

@@ -20,18 +20,22 @@ final class SerialChecks {
 
     private SerialChecks() {}
 
-    static <A, B> CompletionStage<List<B>> all(List<A> items, Function<A, CompletionStage<B>> check) {
+    static <A, B> CompletionStage<List<B>> all(
+            List<A> items, Function<A, CompletionStage<B>> check) {
         CompletionStage<List<B>> results = CompletableFuture.completedFuture(List.of());
         for (var item : items) {
             results =
                     results.thenCompose(before ->
                             retrying(() -> check.apply(item), MAX_ATTEMPTS)
-                                    .thenApply(next -> Stream.concat(before.stream(), Stream.of(next)).toList()));
+                                    .thenApply(next ->
+                                            Stream.concat(before.stream(), Stream.of(next))
+                                                    .toList()));
         }
         return results;
     }
 
-    private static <B> CompletionStage<B> retrying(Supplier<CompletionStage<B>> check, int attempts) {
+    private static <B> CompletionStage<B> retrying(
+            Supplier<CompletionStage<B>> check, int attempts) {
         return check.get()
                 .exceptionallyCompose(failure ->
                         attempts > 1 && isLate(failure)

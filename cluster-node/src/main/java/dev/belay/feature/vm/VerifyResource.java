@@ -44,11 +44,22 @@ record VerifyResource(ApiContext api) implements Resource {
                                 begun,
                                 Carrier.conflict(
                                         "Check the VM's status: belay vm show %s.".formatted(vm))))
-                .thenApply(lines -> Answers.progress(api.tasks().track("verifyVm", "Verify " + vm, Optional.of(vm), lines.listening())));
+                .thenApply(lines ->
+                        Answers.progress(
+                                api.tasks()
+                                        .track(
+                                                "verifyVm",
+                                                "Verify " + vm,
+                                                Optional.of(vm),
+                                                lines.listening())));
     }
 
     private CompletionStage<Reply<GuestStreams>> begin(VmState.Present vm, boolean repair) {
-        var refusal = api.reader().versionRefusal(SINCE).or(() -> DiskHolds.refusal(vm, api.reader().view())).or(() -> refusal(vm));
+        var refusal =
+                api.reader()
+                        .versionRefusal(SINCE)
+                        .or(() -> DiskHolds.refusal(vm, api.reader().view()))
+                        .or(() -> refusal(vm));
         if (refusal.isPresent()) {
             return CompletableFuture.completedFuture(Reply.conflict(refusal.get()));
         }
@@ -57,7 +68,10 @@ record VerifyResource(ApiContext api) implements Resource {
         return open(Rights.secondary(vm).orElseThrow(), repair)
                 .thenCompose(prepared ->
                         prepared instanceof Reply.Done<GuestStreams>(var peer)
-                                ? open(primary, repair).thenCompose(begun -> hold.after(begun, DiskJob.Kind.VERIFICATION, primary))
+                                ? open(primary, repair)
+                                        .thenCompose(begun ->
+                                                hold.after(
+                                                        begun, DiskJob.Kind.VERIFICATION, primary))
                                         .thenApply(begun -> joined(peer, begun))
                                 : CompletableFuture.completedFuture(prepared));
     }

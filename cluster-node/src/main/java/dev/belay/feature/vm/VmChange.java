@@ -91,7 +91,9 @@ record VmChange(VmCreation creation) {
 
     CompletionStage<HttpResponse> of(Present vm, VmSpec requested) {
         return creation.pins()
-                .around(List.of(withoutSpentImages(vm.vm(), requested)), () -> change(vm, requested));
+                .around(
+                        List.of(withoutSpentImages(vm.vm(), requested)),
+                        () -> change(vm, requested));
     }
 
     private CompletionStage<HttpResponse> change(Present vm, VmSpec requested) {
@@ -102,7 +104,11 @@ record VmChange(VmCreation creation) {
         }
         var warnings = DeviceIdentity.warnings(requested, wish, now);
         return examined(vm.vm(), wish)
-                .thenApply(make -> new VmCreation.Make(make.spec(), Stream.concat(warnings.stream(), make.warnings().stream()).toList()))
+                .thenApply(make ->
+                        new VmCreation.Make(
+                                make.spec(),
+                                Stream.concat(warnings.stream(), make.warnings().stream())
+                                        .toList()))
                 .thenCompose(make -> withMedia(vm, make))
                 .thenCompose(make -> withGrowth(vm, make))
                 .thenApply(make -> ReplacedDisks.withReattachWarnings(vm.vm(), make))

@@ -83,7 +83,11 @@ record VmCreation(
         boolean start = query.flag("start", true);
         boolean ifMissing = query.flag("ifMissing", false);
         var specs =
-                withImages(disks.known(SpecBody.toCreate((HttpEntity.Strict) request.entity(), new NewHardware(reader))));
+                withImages(
+                        disks.known(
+                                SpecBody.toCreate(
+                                        (HttpEntity.Strict) request.entity(),
+                                        new NewHardware(reader))));
         var theirs = caller.theirs(reader);
         specs.all().forEach(spec -> caller.mustBeAllowed(spec, Optional.empty(), theirs));
         disks.from().ifPresent(caller::mustBeFor);
@@ -132,7 +136,8 @@ record VmCreation(
     CompletionStage<List<Plan>> planAll(List<VmSpec> wished) {
         refuseTooMany(wished);
         var specs = new SpecBody.Specs(wished, wished.size() > 1);
-        return SerialChecks.all(wished, spec -> naming(spec, specs, () -> plan(spec, wished, false)));
+        return SerialChecks.all(
+                wished, spec -> naming(spec, specs, () -> plan(spec, wished, false)));
     }
 
     CompletionStage<List<VmView>> createStopped(List<VmSpec> wished) {

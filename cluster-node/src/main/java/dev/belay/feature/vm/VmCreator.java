@@ -36,12 +36,15 @@ public final class VmCreator {
         creation.refuseConflicts(spec, List.of());
     }
 
-    /** Returns the disks of deleted VMs with this name whose files still exist, the latest first. */
+    /**
+     * Returns the disks of deleted VMs with this name whose files still exist, the latest first.
+     */
     public CompletionStage<VmInput.Left> orphanedDisks(VmName vm) {
         return creation.earlier(vm)
                 .thenApply(state ->
                         state instanceof VmState.Present namesake
-                                ? new VmState.Absent(namesake.vm().epoch(), namesake.vm().past().kept())
+                                ? new VmState.Absent(
+                                        namesake.vm().epoch(), namesake.vm().past().kept())
                                 : state)
                 .thenCombine(
                         creation.answered(creation.queries().diskFiles()),

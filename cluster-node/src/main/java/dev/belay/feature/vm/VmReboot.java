@@ -54,7 +54,8 @@ record VmReboot(
                         if (state instanceof VmState.Present held && !held.vm().jobs().isEmpty()) {
                             throw new ProblemException(
                                     Problem.Code.CONFLICT,
-                                    "The reboot was canceled, because it would end %s.".formatted(DiskHolds.titles(held.vm())),
+                                    "The reboot was canceled, because it would end %s."
+                                            .formatted(DiskHolds.titles(held.vm())),
                                     "Wait for it or cancel it (belay tasks), or reboot from inside the guest.");
                         }
                         throw new ProblemException(

@@ -125,13 +125,18 @@ public final class VmResource {
                         .filter(vm -> caller.mayAskFor(vm.vm().spec().name()))
                         .toList();
         return queries.outlook(vms)
-                .thenCombine(queries.transfers(vms), (outlook, transfers) -> {
-                    var view = reader.view().with(outlook);
-                    return Answers.json(
-                            200,
-                            vms.stream().map(vm -> VmView.of(vm, view).withTransferFrom(transfers)).toList(),
-                            Answers.current(reader.isCurrent()));
-                });
+                .thenCombine(
+                        queries.transfers(vms),
+                        (outlook, transfers) -> {
+                            var view = reader.view().with(outlook);
+                            return Answers.json(
+                                    200,
+                                    vms.stream()
+                                            .map(vm ->
+                                                    VmView.of(vm, view).withTransferFrom(transfers))
+                                            .toList(),
+                                    Answers.current(reader.isCurrent()));
+                        });
     }
 
     private CompletionStage<HttpResponse> show(String name, HttpRequest request) {
@@ -235,7 +240,9 @@ public final class VmResource {
     private CompletionStage<HttpResponse> start(String name, HttpRequest request) {
         var drive = Query.of(request, "bootFrom").text("bootFrom").map(Query::shown);
         refuseIfDiskIsLent(name(name));
-        return change(name, drive.isPresent() ? new VmInput.StartFromCd(drive.get()) : new VmInput.Start());
+        return change(
+                name,
+                drive.isPresent() ? new VmInput.StartFromCd(drive.get()) : new VmInput.Start());
     }
 
     /** Whoever overtakes this look is stopped by the lock on the disk's file (safety.md 21). */

@@ -41,7 +41,8 @@ public final class VmRestorer {
      *
      * @param saved the backup's specification, with the paths of its images
      */
-    public CompletionStage<Optional<String>> revert(VmState.Present vm, ObjectNode saved, long restoredBytes) {
+    public CompletionStage<Optional<String>> revert(
+            VmState.Present vm, ObjectNode saved, long restoredBytes) {
         var now = vm.vm().spec();
         var spec = reverted(now, SpecBody.specs(entity(saved)).all().getFirst());
         requireSameDisksIfAdopted(now, spec);
@@ -81,10 +82,13 @@ public final class VmRestorer {
                 .idle(now.name())
                 .thenCompose(_ -> creation.answered(creation.queries().diskFiles()))
                 .thenAccept(files -> ReplacedDisks.requireFiles(now.name(), disks, files))
-                .thenCompose(_ -> creation.requests().carry(now.name(), new VmInput.UndoRevert(spec, now, disks)))
+                .thenCompose(_ ->
+                        creation.requests()
+                                .carry(now.name(), new VmInput.UndoRevert(spec, now, disks)))
                 .thenApply(state ->
                         VmView.of(now.name(), state, creation.reader().view())
-                                .withWarnings(ReplacedDisks.detachWarning(now, spec).stream().toList()));
+                                .withWarnings(
+                                        ReplacedDisks.detachWarning(now, spec).stream().toList()));
     }
 
     /** Fails while a backup of the VM is in progress. */
@@ -99,9 +103,15 @@ public final class VmRestorer {
                 .thenApply(_ -> Optional.<String>empty())
                 .exceptionallyCompose(failure ->
                         Failures.unwrap(failure) instanceof ProblemException e
-                                        && Set.of(Problem.Code.INVALID_SPEC, Problem.Code.NO_SERVER_FITS).contains(e.problem().code())
+                                        && Set.of(
+                                                        Problem.Code.INVALID_SPEC,
+                                                        Problem.Code.NO_SERVER_FITS)
+                                                .contains(e.problem().code())
                                         && BackupDirectory.eject(saved)
-                                ? post(saved).thenApply(_ -> Optional.of("The VM's CD drives are empty, because an ISO is missing."))
+                                ? post(saved)
+                                        .thenApply(_ ->
+                                                Optional.of(
+                                                        "The VM's CD drives are empty, because an ISO is missing."))
                                 : CompletableFuture.failedFuture(failure));
     }
 
@@ -125,7 +135,9 @@ public final class VmRestorer {
             if (old.kind() == DiskKind.MIRRORED) {
                 var base = current.orElse(old);
                 disks.add(
-                        old.path().map(base::withPath).orElseGet(base::withoutPath)
+                        old.path()
+                                .map(base::withPath)
+                                .orElseGet(base::withoutPath)
                                 .withFormat(old.format())
                                 .withSizeMiB(old.sizeMiB()));
             } else {
@@ -138,14 +150,15 @@ public final class VmRestorer {
                 .toList()
                 .forEach(disks::add);
         var hardware = now.hardware();
-        var wish = now.withDisks(disks)
-                .withFirmware(saved.firmware())
-                .withSecureBoot2023(saved.secureBoot2023())
-                .withHardware(
-                        hardware.withTpm(saved.hardware().tpm())
-                                .withGenerationId(
-                                        hardware.generationId()
-                                                .map(_ -> UUID.randomUUID().toString())));
+        var wish =
+                now.withDisks(disks)
+                        .withFirmware(saved.firmware())
+                        .withSecureBoot2023(saved.secureBoot2023())
+                        .withHardware(
+                                hardware.withTpm(saved.hardware().tpm())
+                                        .withGenerationId(
+                                                hardware.generationId()
+                                                        .map(_ -> UUID.randomUUID().toString())));
         var settled = DeviceIdentity.reverted(wish, now, saved);
         return NewHardware.requireValidDevices(settled, settled);
     }

@@ -72,14 +72,17 @@ final class Archives {
                                     entry.getRealSize(),
                                     true,
                                     entry.getOrderedSparseHeaders().stream()
-                                            .map(run -> new Slice.Run(run.getOffset(), run.getNumbytes()))
+                                            .map(run ->
+                                                    new Slice.Run(
+                                                            run.getOffset(), run.getNumbytes()))
                                             .toList()));
                 }
             }
         } catch (IOException | IllegalArgumentException e) {
             throw new ImportException(
                     "The archive %s is truncated or damaged, or uses an unsupported tar feature: %s."
-                            .formatted(Slice.shown(file), Slice.shown(String.valueOf(e.getMessage()))),
+                            .formatted(
+                                    Slice.shown(file), Slice.shown(String.valueOf(e.getMessage()))),
                     "If tar can extract it, import the extracted .ovf file. Otherwise, export or copy it again.");
         }
         return members;
@@ -96,7 +99,10 @@ final class Archives {
     }
 
     private static boolean isPlain(TarArchiveEntry entry) {
-        return entry.isFile() && !entry.isLink() && !entry.isSymbolicLink() && !isAppleDouble(entry.getName());
+        return entry.isFile()
+                && !entry.isLink()
+                && !entry.isSymbolicLink()
+                && !isAppleDouble(entry.getName());
     }
 
     static ImportException damaged(Path file, @Nullable String why) {

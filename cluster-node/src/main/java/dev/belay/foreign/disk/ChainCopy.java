@@ -36,11 +36,16 @@ final class ChainCopy {
     }
 
     /** Measures a chain. Fails if a file ends before its data does, where QEMU would read zeros. */
-    static ChainCopy prepare(QemuSettings settings, ImageChain chain, Monitor monitor, Consumer<String> warn)
+    static ChainCopy prepare(
+            QemuSettings settings, ImageChain chain, Monitor monitor, Consumer<String> warn)
             throws IOException {
         var copy = new ChainCopy(settings, chain, monitor);
         copy.require(
-                BlockMap.read(settings, List.of(copy.qemuName()), range -> copy.count(range, warn), _ -> monitor.check()));
+                BlockMap.read(
+                        settings,
+                        List.of(copy.qemuName()),
+                        range -> copy.count(range, warn),
+                        _ -> monitor.check()));
         return copy;
     }
 
@@ -94,8 +99,22 @@ final class ChainCopy {
         var cache = DiskFiles.bypassesCache(target) ? "none" : "writeback";
         // By default, every 4 KiB of zeros would become a hole, and fragment the file.
         var convert =
-                List.of("nice", settings.img().toString(), "convert", "-p", "-S", "1M", "-t", cache, "-O", "raw", qemuName(), target.toString());
-        require(LongTool.of(convert).run(status -> progress.accept(status.bytesOf(baseBytes) / total)));
+                List.of(
+                        "nice",
+                        settings.img().toString(),
+                        "convert",
+                        "-p",
+                        "-S",
+                        "1M",
+                        "-t",
+                        cache,
+                        "-O",
+                        "raw",
+                        qemuName(),
+                        target.toString());
+        require(
+                LongTool.of(convert)
+                        .run(status -> progress.accept(status.bytesOf(baseBytes) / total)));
         long done = baseBytes;
         for (var delta : deltas.reversed()) {
             try (var raw = new RawFile(target, monitor)) {
@@ -106,7 +125,8 @@ final class ChainCopy {
                     apply(
                             file,
                             delta.format(),
-                            (offset, data, length) -> raw.write(extent.getKey() + offset, data, length),
+                            (offset, data, length) ->
+                                    raw.write(extent.getKey() + offset, data, length),
                             part -> progress.accept((before + part * file.length()) / total));
                     done += file.length();
                 }
@@ -114,7 +134,8 @@ final class ChainCopy {
         }
     }
 
-    private static void apply(Slice file, String format, Vhdx.Sink sink, DoubleConsumer progress) throws IOException {
+    private static void apply(Slice file, String format, Vhdx.Sink sink, DoubleConsumer progress)
+            throws IOException {
         try (var channel = FileChannel.open(file.file())) {
             if (format.equals("vhdx")) {
                 new Vhdx(channel, file.name()).changes(sink, progress);

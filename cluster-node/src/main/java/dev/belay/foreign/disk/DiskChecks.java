@@ -55,7 +55,8 @@ final class DiskChecks {
         }
         if (use.parent().isEmpty() || !use.parent().equals(other.parent())) {
             throw new ImportException(
-                    "Disks %s and %s both resolve to %s.".formatted(other.disk(), use.disk(), file.name()),
+                    "Disks %s and %s both resolve to %s."
+                            .formatted(other.disk(), use.disk(), file.name()),
                     "Copy each disk's files into a directory of its own without renaming them, and pass it with --disk ID=PATH. A shared disk needs a copy for each use.");
         }
         warn(
@@ -71,7 +72,8 @@ final class DiskChecks {
         }
         long described = disk.sizeBytes().orElse(top.size());
         var sizes =
-                "%s has %d MiB, but the description says %d MiB".formatted(top.file().name(), top.size() / MIB, described / MIB);
+                "%s has %d MiB, but the description says %d MiB"
+                        .formatted(top.file().name(), top.size() / MIB, described / MIB);
         // A raw disk has no header that would show it, and a volume is found only by its name.
         if ((isRaw || disk.origin() instanceof ForeignVm.Volume) && top.size() + MIB < described) {
             throw new ImportException(
@@ -89,7 +91,8 @@ final class DiskChecks {
         if (content instanceof ImageContent.Other) {
             return;
         }
-        var cause = "%s should be a raw disk, but its header says that it is ".formatted(file.name());
+        var cause =
+                "%s should be a raw disk, but its header says that it is ".formatted(file.name());
         var remedy = "Give it the extension of its format";
         if (content instanceof ImageContent.Foreign(var what, var command)) {
             cause += what + ".";
@@ -103,7 +106,9 @@ final class DiskChecks {
                     "%s, and pass the result with --disk %s=PATH. If the guest wrote that header, use the extension .raw instead."
                             .formatted(remedy, disk.id()));
         }
-        warn(cause + " It is copied as it is, which is correct only if the guest wrote that header.");
+        warn(
+                cause
+                        + " It is copied as it is, which is correct only if the guest wrote that header.");
     }
 
     void checkLength(ForeignVm.File described, List<Slice> parts) {
@@ -111,7 +116,10 @@ final class DiskChecks {
         if (described.length().orElse(length) != length) {
             warn(
                     "The file %s has %d bytes, but the description says %d. Check that it belongs to this export."
-                            .formatted(parts.getFirst().name(), length, described.length().orElseThrow()));
+                            .formatted(
+                                    parts.getFirst().name(),
+                                    length,
+                                    described.length().orElseThrow()));
         }
     }
 
@@ -122,16 +130,19 @@ final class DiskChecks {
      */
     void checkOverride(ForeignVm.Disk disk, ImageChain given, Optional<DiskSource> described) {
         var file = given.top().file();
-        if (described.orElse(null) instanceof DiskSource.Image image && image.files().contains(file)) {
+        if (described.orElse(null) instanceof DiskSource.Image image
+                && image.files().contains(file)) {
             var top = image.chain().top();
-            if (!top.files().contains(file) || (!top.file().equals(file) && top.extents().size() > 1)) {
+            if (!top.files().contains(file)
+                    || (!top.file().equals(file) && top.extents().size() > 1)) {
                 throw new ImportException(
                         "%s is only the base or a part of disk %s, so the other data in %s would be left out."
                                 .formatted(file.name(), disk.id(), top.file().name()),
                         "Remove --disk for this disk.");
             }
         } else if (disk.origin() instanceof ForeignVm.File named
-                && (named.parents() > 0 || named.reference().matches("(?i).*(-\\d{6}\\.vmdk|\\.avhdx?)"))
+                && (named.parents() > 0
+                        || named.reference().matches("(?i).*(-\\d{6}\\.vmdk|\\.avhdx?)"))
                 && !named.reference().endsWith(String.valueOf(file.file().getFileName()))) {
             warn(
                     "Disk %s was running on the snapshot '%s'. The changes in it are left out, unless %s includes them."

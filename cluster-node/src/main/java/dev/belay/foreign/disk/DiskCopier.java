@@ -53,7 +53,9 @@ final class DiskCopier {
     }
 
     void run() throws IOException {
-        var checksums = export.checksums(disks.stream().flatMap(disk -> disk.source().files().stream()).toList());
+        var checksums =
+                export.checksums(
+                        disks.stream().flatMap(disk -> disk.source().files().stream()).toList());
         monitor.supervise(LongTool.STALL_LIMIT, this::copyAll, () -> verify(checksums));
     }
 
@@ -78,7 +80,9 @@ final class DiskCopier {
             total +=
                     switch (disk.source()) {
                         case DiskSource.Image(var chain) -> {
-                            var copy = ChainCopy.prepare(settings, chain, monitor, disk.checks()::warn);
+                            var copy =
+                                    ChainCopy.prepare(
+                                            settings, chain, monitor, disk.checks()::warn);
                             copies.put(target(disk), copy);
                             yield copy.neededBytes();
                         }
@@ -137,8 +141,12 @@ final class DiskCopier {
         var unpacked = directory.resolve("unpacked");
         var progress = step(packed.storedBytes());
         long packedLength = packed.length();
-        try (var counted = BoundedInputStream.builder().setInputStream(Slice.join(packed.parts())).get();
-                InputStream in = packed.gzip() ? new GZIPInputStream(counted, RawFile.CHUNK) : counted;
+        try (var counted =
+                        BoundedInputStream.builder()
+                                .setInputStream(Slice.join(packed.parts()))
+                                .get();
+                InputStream in =
+                        packed.gzip() ? new GZIPInputStream(counted, RawFile.CHUNK) : counted;
                 var out = new RawFile(unpacked, monitor)) {
             var buffer = new byte[RawFile.CHUNK];
             long offset = 0;

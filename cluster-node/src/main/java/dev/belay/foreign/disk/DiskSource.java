@@ -36,21 +36,27 @@ sealed interface DiskSource {
     /** Returns every file that is read, starting with the one that names the disk. */
     default List<Slice> files() {
         return switch (this) {
-            case Image(var chain) -> chain.layers().stream().flatMap(layer -> layer.files().stream()).toList();
+            case Image(var chain) ->
+                    chain.layers().stream().flatMap(layer -> layer.files().stream()).toList();
             case Packed packed -> packed.parts();
             case Chunks _, Blank _, Missing _ -> List.of();
         };
     }
 
     /** Opens the path that the user gave for a disk. */
-    static DiskSource given(QemuSettings settings, Export export, ForeignVm.Disk disk, Path path, DiskChecks checks)
+    static DiskSource given(
+            QemuSettings settings, Export export, ForeignVm.Disk disk, Path path, DiskChecks checks)
             throws IOException {
         if (!Files.exists(path)) {
             throw new ImportException(
-                    "%s does not exist on server %s.".formatted(Slice.shown(path), settings.serverName()),
+                    "%s does not exist on server %s."
+                            .formatted(Slice.shown(path), settings.serverName()),
                     "Correct the path in --disk.");
         }
-        var described = disk.origin() instanceof ForeignVm.File file ? file.format() : Optional.<String>empty();
+        var described =
+                disk.origin() instanceof ForeignVm.File file
+                        ? file.format()
+                        : Optional.<String>empty();
         var real = path.toRealPath();
         var format =
                 ImageChain.formatOf(path.toString())
@@ -58,12 +64,14 @@ sealed interface DiskSource {
                                 Files.isRegularFile(real)
                                         ? described.filter("raw"::equals)
                                         : described.or(() -> Optional.of("raw")));
-        var image = image(settings, Slice.of(real), format, new SourceDirectory(Export.parent(real)));
+        var image =
+                image(settings, Slice.of(real), format, new SourceDirectory(Export.parent(real)));
         checks.checkOverride(disk, image.chain(), ifReadable(settings, export, disk));
         return image;
     }
 
-    private static Optional<DiskSource> ifReadable(QemuSettings settings, Export export, ForeignVm.Disk disk) {
+    private static Optional<DiskSource> ifReadable(
+            QemuSettings settings, Export export, ForeignVm.Disk disk) {
         try {
             return Optional.of(of(settings, export, disk, new DiskChecks()));
         } catch (ImportException | IOException _) {
@@ -72,7 +80,8 @@ sealed interface DiskSource {
     }
 
     /** Finds the data of a disk where its description says. */
-    static DiskSource of(QemuSettings settings, Export export, ForeignVm.Disk disk, DiskChecks checks)
+    static DiskSource of(
+            QemuSettings settings, Export export, ForeignVm.Disk disk, DiskChecks checks)
             throws IOException {
         return switch (disk.origin()) {
             case ForeignVm.Blank _ -> new Blank();
@@ -95,14 +104,20 @@ sealed interface DiskSource {
     }
 
     private static DiskSource file(
-            QemuSettings settings, Export export, ForeignVm.Disk disk, ForeignVm.File file, DiskChecks checks)
+            QemuSettings settings,
+            Export export,
+            ForeignVm.Disk disk,
+            ForeignVm.File file,
+            DiskChecks checks)
             throws IOException {
         var parts = export.parts(file.reference());
         if (parts.isEmpty()) {
             return missing(export, disk, file.reference());
         }
         checks.checkLength(file, parts);
-        var format = file.format().or(() -> ImageChain.formatOf(file.reference().replaceFirst("\\.gz$", "")));
+        var format =
+                file.format()
+                        .or(() -> ImageChain.formatOf(file.reference().replaceFirst("\\.gz$", "")));
         if (file.gzip() || parts.size() > 1 || parts.getFirst().isSparse()) {
             return new Packed(parts, file.gzip(), format);
         }
@@ -143,9 +158,14 @@ sealed interface DiskSource {
         return new Missing(
                 new ImportException(
                         "Disk %s ('%s') was not found %s %s."
- .formatted(Fields.shown(disk.id()), Slice.shown(reference), export.isOva() ? "in" : "next to",
+                                .formatted(
+                                        Fields.shown(disk.id()),
+                                        Slice.shown(reference),
+                                        export.isOva() ? "in" : "next to",
                                         Slice.shown(export.file())),
                         "%s, or pass its path with --disk %s=PATH."
- .formatted(export.isOva() ? "Export the VM again" : "Copy it there", Fields.shown(disk.id()))));
+                                .formatted(
+                                        export.isOva() ? "Export the VM again" : "Copy it there",
+                                        Fields.shown(disk.id()))));
     }
 }

@@ -49,7 +49,9 @@ final class EsxiDelta {
         long entries = isSeSparse ? bytes(field(header, 136)) / entryBytes : field(header, 24);
         tablesStart = isSeSparse ? bytes(field(header, 144)) : 0;
         grainsStart = isSeSparse ? bytes(field(header, 192)) : 0;
-        if ((!isSeSparse && header.getInt(0) != COWD_MAGIC) || grain == 0 || grain > RawFile.CHUNK) {
+        if ((!isSeSparse && header.getInt(0) != COWD_MAGIC)
+                || grain == 0
+                || grain > RawFile.CHUNK) {
             throw damaged("its header is invalid");
         }
         grainBytes = (int) grain;
@@ -70,7 +72,11 @@ final class EsxiDelta {
             for (int k = 0; k < count; k++) {
                 long location = tableLocation(field(directory, k * entryBytes));
                 if (location != IN_PARENT) {
-                    copy(read(location, table.clear()), (first + k) * GRAINS_PER_TABLE * grainBytes, buffer, sink);
+                    copy(
+                            read(location, table.clear()),
+                            (first + k) * GRAINS_PER_TABLE * grainBytes,
+                            buffer,
+                            sink);
                     progress.accept((double) (first + k + 1) / tableCount);
                 }
             }
@@ -78,7 +84,8 @@ final class EsxiDelta {
     }
 
     /** Copies the grains of one table, joining those that are also adjacent in the file. */
-    private void copy(ByteBuffer table, long start, byte[] buffer, Vhdx.Sink sink) throws IOException {
+    private void copy(ByteBuffer table, long start, byte[] buffer, Vhdx.Sink sink)
+            throws IOException {
         long count = Math.min(GRAINS_PER_TABLE, Math.ceilDiv(size - start, grainBytes));
         int next = 0;
         while (next < count) {
@@ -90,7 +97,8 @@ final class EsxiDelta {
             int length = grainBytes;
             while (next < count
                     && length + grainBytes <= buffer.length
-                    && grainLocation(table, next) == (location == ZEROS ? ZEROS : location + length)) {
+                    && grainLocation(table, next)
+                            == (location == ZEROS ? ZEROS : location + length)) {
                 length += grainBytes;
                 next++;
             }

@@ -177,7 +177,8 @@ final class Export {
                 break;
             }
             var chunk = next.get();
-            if (!chunks.isEmpty() && new String(chunk.head(4), StandardCharsets.ISO_8859_1).equals("KDMV")) {
+            if (!chunks.isEmpty()
+                    && new String(chunk.head(4), StandardCharsets.ISO_8859_1).equals("KDMV")) {
                 throw new ImportException(
                         "%s is a disk of its own, not a chunk.".formatted(chunk.name()),
                         "Delete the VM's snapshots, and export it again.");
@@ -201,7 +202,9 @@ final class Export {
         }
     }
 
-    /** Returns the description's directory in its archive, with a final slash unless it is empty. */
+    /**
+     * Returns the description's directory in its archive, with a final slash unless it is empty.
+     */
     private String folder() {
         return name.substring(0, name.lastIndexOf('/') + 1);
     }
@@ -229,7 +232,8 @@ final class Export {
                 try {
                     find(line.getKey())
                             .filter(used::contains)
-                            .ifPresent(one -> checksums.add(new FileChecksum(one, line.getValue())));
+                            .ifPresent(
+                                    one -> checksums.add(new FileChecksum(one, line.getValue())));
                 } catch (ImportException _) {
                     // The file is outside the export, so it is not one of those in use.
                 }
@@ -248,7 +252,9 @@ final class Export {
         var manifests = new ArrayList<Slice>();
         for (var other : names) {
             var ovf = other.replaceFirst("(?i)[.]mf$", ".ovf");
-            if (!ovf.equals(other) && other.startsWith(folder()) && (ovf.equals(name) || !names.contains(ovf))) {
+            if (!ovf.equals(other)
+                    && other.startsWith(folder())
+                    && (ovf.equals(name) || !names.contains(ovf))) {
                 find(other).ifPresent(manifests::add);
             }
         }

@@ -99,7 +99,14 @@ record ImageChain(List<Layer> layers) {
         if (type.equals("vhdx") && !top.isMember()) {
             var vhdx = readVhdx(file);
             while (!vhdx.parentPaths().isEmpty()) {
-                layers.add(new Layer(file, file.name(), type, vhdx.size(), new TreeMap<>(Map.of(0L, file)), true));
+                layers.add(
+                        new Layer(
+                                file,
+                                file.name(),
+                                type,
+                                vhdx.size(),
+                                new TreeMap<>(Map.of(0L, file)),
+                                true));
                 var parentFile = parent(file, vhdx.parentPaths(), allowed, layers.size());
                 var parent = readVhdx(parentFile);
                 if (!vhdx.isChildOf(parent)) {
@@ -122,9 +129,13 @@ record ImageChain(List<Layer> layers) {
                 throw wrongParent(file, layers.getLast().file());
             }
             parentId = details.path("parent-cid");
-            var name = descriptor.flatMap(VmdkDescriptor::parent).orElse(info.path("backing-filename").asText());
+            var name =
+                    descriptor
+                            .flatMap(VmdkDescriptor::parent)
+                            .orElse(info.path("backing-filename").asText());
             boolean isDelta = !name.isEmpty() && isEsxiDelta(details);
-            layers.add(new Layer(file, reference, type, size, extents(file, info, allowed), isDelta));
+            layers.add(
+                    new Layer(file, reference, type, size, extents(file, info, allowed), isDelta));
             if (name.isEmpty()) {
                 return new ImageChain(layers);
             }
@@ -142,7 +153,8 @@ record ImageChain(List<Layer> layers) {
         }
     }
 
-    private static Optional<VmdkDescriptor> descriptor(Slice file, String format) throws IOException {
+    private static Optional<VmdkDescriptor> descriptor(Slice file, String format)
+            throws IOException {
         return format.equals("vmdk")
                 ? Optional.of(new VmdkDescriptor(file.head(VmdkDescriptor.MAX_BYTES)))
                 : Optional.empty();
@@ -150,7 +162,8 @@ record ImageChain(List<Layer> layers) {
 
     private static void refuse(Slice file, Optional<VmdkDescriptor.Defect> defect) {
         if (defect.isPresent()) {
-            throw new ImportException(file.name() + " " + defect.get().cause(), defect.get().remedy());
+            throw new ImportException(
+                    file.name() + " " + defect.get().cause(), defect.get().remedy());
         }
     }
 
@@ -237,7 +250,12 @@ record ImageChain(List<Layer> layers) {
         // Opening a large image reads all of its tables, and a split VMDK has thousands of files.
         var info = new CompletableFuture<JsonNode>();
         var result =
-                LongTool.of(List.of(settings.img().toString(), "info", "--output=json", "json:" + options(file, format)))
+                LongTool.of(
+                                List.of(
+                                        settings.img().toString(),
+                                        "info",
+                                        "--output=json",
+                                        "json:" + options(file, format)))
                         .withStallLimit(settings.patience())
                         .withOutput(output -> info.complete(StoredJson.MAPPER.readTree(output)))
                         .run();

@@ -40,7 +40,13 @@ public final class ImportPlan {
     /**
      * @param size in bytes; 0 if it is known only after unpacking
      */
-    record Disk(VmName vm, DiskSpec spec, ForeignVm.Disk foreign, DiskSource source, long size, DiskChecks checks) {}
+    record Disk(
+            VmName vm,
+            DiskSpec spec,
+            ForeignVm.Disk foreign,
+            DiskSource source,
+            long size,
+            DiskChecks checks) {}
 
     private ImportPlan(QemuSettings settings, Export export, List<Mapping> vms) {
         this.settings = settings;
@@ -95,7 +101,8 @@ public final class ImportPlan {
         return checks.computeIfAbsent(vm.name(), _ -> new DiskChecks());
     }
 
-    private void add(VmSpec vm, int k, ForeignVm.Disk disk, Optional<Path> override) throws IOException {
+    private void add(VmSpec vm, int k, ForeignVm.Disk disk, Optional<Path> override)
+            throws IOException {
         var source =
                 override.isPresent()
                         ? DiskSource.given(settings, export, disk, override.get(), checks(vm))
@@ -120,7 +127,8 @@ public final class ImportPlan {
 
     /** Returns the warnings about a VM, those about its data first. Copying may add some. */
     public List<String> warnings(Mapping vm) {
-        return Stream.concat(checks(vm.spec()).warnings().stream(), vm.warnings().stream()).toList();
+        return Stream.concat(checks(vm.spec()).warnings().stream(), vm.warnings().stream())
+                .toList();
     }
 
     public List<Mapping> vms() {
@@ -145,7 +153,8 @@ public final class ImportPlan {
                 disk -> {
                     var sized = disk.spec().withSizeMiB(mebibytes(disk.size()));
                     return switch (disk.source()) {
-                        case DiskSource.Image _, DiskSource.Packed _ -> sized.withPath(disk.source().files().getFirst().name());
+                        case DiskSource.Image _, DiskSource.Packed _ ->
+                                sized.withPath(disk.source().files().getFirst().name());
                         case DiskSource.Chunks(var directory) ->
                                 sized.withPath(Slice.shown(export.file() + "/" + directory));
                         case DiskSource.Blank _, DiskSource.Missing _ -> sized;

@@ -26,12 +26,12 @@ public final class Monitor {
     public Monitor(Path directory, ToLongFunction<Path> freeSpace) {
         this.directory = directory;
         this.freeSpace = freeSpace;
-        }
+    }
 
     /** Keeps the first reason. May be called from any thread. */
     public void abort(ImportException reason) {
         failure.complete(reason);
-        }
+    }
 
     /** Throws the reason, if the import was aborted. Each call counts as progress. */
     public void check() {
@@ -71,7 +71,13 @@ public final class Monitor {
     void supervise(Duration stallLimit, Work... all) {
         check();
         var threads =
-                Stream.of(all).map(work -> Thread.ofPlatform().daemon().name("import-copy").start(() -> run(work))).toList();
+                Stream.of(all)
+                        .map(work ->
+                                Thread.ofPlatform()
+                                        .daemon()
+                                        .name("import-copy")
+                                        .start(() -> run(work)))
+                        .toList();
         try {
             for (var thread : threads) {
                 while (!failure.isDone() && !thread.join(POLL)) {
@@ -79,7 +85,8 @@ public final class Monitor {
                     if (System.nanoTime() - activeAt > stallLimit.toNanos()) {
                         abort(
                                 new ImportException(
-                                        "The import made no progress for %d minutes.".formatted(stallLimit.toMinutes()),
+                                        "The import made no progress for %d minutes."
+                                                .formatted(stallLimit.toMinutes()),
                                         "Check that the storage is responding."));
                     }
                 }

@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
 /** The directories of this server's imports, from their creation until no VM needs them. */
 public final class Staging {
     private static final Logger log = LoggerFactory.getLogger(Staging.class);
-    
+
     /** Includes the imports that wait in the queue. */
     private static final int MAX_AT_ONCE = 16;
 
@@ -85,7 +85,8 @@ public final class Staging {
     }
 
     /** Waits for the import's turn on this server, and then copies its disks. */
-    public void copy(ImportPlan plan, Path directory, Monitor monitor, StepNews news) throws IOException {
+    public void copy(ImportPlan plan, Path directory, Monitor monitor, StepNews news)
+            throws IOException {
         try (var _ =
                 bulk.enter(
                         BulkQueue.Urgency.BACKGROUND,

@@ -61,7 +61,8 @@ final class XvaDisks {
             }
             for (var entry = tar.next(); entry.isPresent(); entry = tar.next()) {
                 monitor.check();
-                xva.accept(Archives.name(entry.get().getName()), tar.content(entry.get(), MAX_CHUNK));
+                xva.accept(
+                        Archives.name(entry.get().getName()), tar.content(entry.get(), MAX_CHUNK));
                 progress.accept(tar.fractionRead());
             }
             // The last chunk is always exported, even if it has only zeros.

@@ -28,7 +28,12 @@ import java.util.Set;
  * read. Blocks.
  */
 public record Adoption(Job job, Adoption.Request request) {
-    public record Request(String domain, Optional<VmName> name, boolean mirror, Optional<String> disks, boolean dryRun) {}
+    public record Request(
+            String domain,
+            Optional<VmName> name,
+            boolean mirror,
+            Optional<String> disks,
+            boolean dryRun) {}
 
     public String run() throws IOException {
         var virsh = Virsh.local();
@@ -116,7 +121,8 @@ public record Adoption(Job job, Adoption.Request request) {
                             .formatted(hook));
         }
         if (definition.usesHugePages()) {
-            job.warn("The VM uses huge pages, which Belay does not check. Reserve enough on each server, or it cannot fail over.");
+            job.warn(
+                    "The VM uses huge pages, which Belay does not check. Reserve enough on each server, or it cannot fail over.");
         }
     }
 
@@ -153,7 +159,9 @@ public record Adoption(Job job, Adoption.Request request) {
         }
     }
 
-    private void adopt(Domain domain, VmSpec spec, DiskTransfer disks, Optional<EarlierDisks> earlier) throws IOException {
+    private void adopt(
+            Domain domain, VmSpec spec, DiskTransfer disks, Optional<EarlierDisks> earlier)
+            throws IOException {
         var directory = job.staging().reserve();
         boolean mayExist = false;
         try {
@@ -161,7 +169,10 @@ public record Adoption(Job job, Adoption.Request request) {
             TrialStart.run(domain, spec, AdoptedVms.trialTpm(job.staging()));
             // Somebody may have started it before the hook took effect.
             requireAtRest(Virsh.local());
-            var creation = earlier.isPresent() ? earlier.get().create(spec) : new VmInput.Create(disks.copyIn(spec, directory), false);
+            var creation =
+                    earlier.isPresent()
+                            ? earlier.get().create(spec)
+                            : new VmInput.Create(disks.copyIn(spec, directory), false);
             job.progress().ignoreCancel();
             mayExist = true;
             Waiting.reply(job.request().apply(spec.name(), creation));

@@ -33,7 +33,8 @@ record DiskChoice(Job job, Optional<String> choice) {
         for (var name : names) {
             Waiting.reply(job.orphanedDisks().apply(name)).remains().stream()
                     .filter(remains -> !remains.taken())
-                    .forEach(remains -> found.add(EarlierDisks.of(name, remains, removed.orElse(definition))));
+                    .forEach(remains ->
+                            found.add(EarlierDisks.of(name, remains, removed.orElse(definition))));
         }
         if (choice.isPresent()) {
             var chosen = select(found, choice.get());
@@ -46,7 +47,9 @@ record DiskChoice(Job job, Optional<String> choice) {
                             .formatted(describe(found)));
         }
         if (!found.isEmpty()) {
-            job.warn("The VM gets the data in its libvirt files, not %s. See: belay vm disks".formatted(describe(found)));
+            job.warn(
+                    "The VM gets the data in its libvirt files, not %s. See: belay vm disks"
+                            .formatted(describe(found)));
         }
         return Optional.empty();
     }
@@ -54,7 +57,9 @@ record DiskChoice(Job job, Optional<String> choice) {
     private EarlierDisks select(List<EarlierDisks> found, String wanted) {
         var matches =
                 found.stream()
-                        .filter(disks -> wanted.equals("kept") || wanted.equals(disks.remains().last().toString()))
+                        .filter(disks ->
+                                wanted.equals("kept")
+                                        || wanted.equals(disks.remains().last().toString()))
                         .toList();
         if (matches.size() != 1) {
             throw Job.refusal(

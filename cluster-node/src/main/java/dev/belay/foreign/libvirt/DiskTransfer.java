@@ -29,9 +29,14 @@ record DiskTransfer(Job job) {
     VmSpec planned(VmSpec spec, boolean mirror, Optional<EarlierDisks> earlier) {
         var disks =
                 spec.disks().stream()
-                        .map(disk -> earlier.flatMap(old -> old.replacing(disk)).orElseGet(() -> planned(disk, mirror)))
+                        .map(disk ->
+                                earlier.flatMap(old -> old.replacing(disk))
+                                        .orElseGet(() -> planned(disk, mirror)))
                         .toList();
-        long flashBytes = spec.flash().map(k -> images().size(planned(spec.disks().get(k), false))).orElse(0L);
+        long flashBytes =
+                spec.flash()
+                        .map(k -> images().size(planned(spec.disks().get(k), false)))
+                        .orElse(0L);
         return withFlashBytes(spec, flashBytes)
                 .withDisks(disks)
                 .at(
@@ -107,13 +112,15 @@ record DiskTransfer(Job job) {
     /** Copies the mirrored disks, and returns the VM that starts from those copies. */
     VmSpec copyIn(VmSpec spec, Path directory) throws IOException {
         var disks = new ArrayList<>(spec.disks());
-        queued(spec, () -> {
-            // Other jobs may have used the space meanwhile.
-            requireSpace(disks, job.staging().settings().disksDir());
-            for (int k : spec.mirroredDisks()) {
-                disks.set(k, copyIn(spec, k, directory));
-            }
-        });
+        queued(
+                spec,
+                () -> {
+                    // Other jobs may have used the space meanwhile.
+                    requireSpace(disks, job.staging().settings().disksDir());
+                    for (int k : spec.mirroredDisks()) {
+                        disks.set(k, copyIn(spec, k, directory));
+                    }
+                });
         return spec.withDisks(disks);
     }
 
@@ -135,20 +142,31 @@ record DiskTransfer(Job job) {
         long before = bytes(spec.disks().subList(0, k));
         long size = bytes(List.of(disk));
         DurableFile.writeSecret(to, new byte[0]);
-        var command = new ArrayList<>(List.of("nice", job.staging().settings().img().toString(), "convert", "-p"));
+        var command =
+                new ArrayList<>(
+                        List.of(
+                                "nice",
+                                job.staging().settings().img().toString(),
+                                "convert",
+                                "-p"));
         command.addAll(List.of("-t", DiskFiles.bypassesCache(to) ? "none" : "writeback"));
         // Small holes would split the copy into countless extents.
         command.addAll(List.of("-S", "1M", "-f", disk.format(), "-O", format));
         command.addAll(List.of(file(disk).toString(), to.toString()));
-        var result = LongTool.of(command).run(status -> {
-            job.progress().bytes(before + status.bytesOf(size), total);
-            // Filling small holes can take more space than was measured.
-            if (!disk.isInternal() && to.toFile().getUsableSpace() < RESERVED) {
-                throw Job.refusal("The file system of %s is almost full. Free up space.".formatted(to));
-            }
-        });
+        var result =
+                LongTool.of(command)
+                        .run(status -> {
+                            job.progress().bytes(before + status.bytesOf(size), total);
+                            // Filling small holes can take more space than was measured.
+                            if (!disk.isInternal() && to.toFile().getUsableSpace() < RESERVED) {
+                                throw Job.refusal(
+                                        "The file system of %s is almost full. Free up space."
+                                                .formatted(to));
+                            }
+                        });
         if (!result.ok()) {
-            throw Job.refusal("Cannot copy %s to %s: %s.".formatted(file(disk), to, result.complaint()));
+            throw Job.refusal(
+                    "Cannot copy %s to %s: %s.".formatted(file(disk), to, result.complaint()));
         }
         DurableFile.force(to);
     }
@@ -159,7 +177,14 @@ record DiskTransfer(Job job) {
             copying.take();
             return;
         }
-        try (var _ = job.staging().bulk().enter(BulkQueue.Urgency.BACKGROUND, spec.priority(), "disk copies", job.progress()::waitingFor)) {
+        try (var _ =
+                job.staging()
+                        .bulk()
+                        .enter(
+                                BulkQueue.Urgency.BACKGROUND,
+                                spec.priority(),
+                                "disk copies",
+                                job.progress()::waitingFor)) {
             copying.take();
         }
     }

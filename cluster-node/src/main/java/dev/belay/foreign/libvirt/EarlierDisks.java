@@ -24,23 +24,31 @@ record EarlierDisks(VmName vm, Remains remains, List<DiskSpec> originals) {
         return new EarlierDisks(
                 vm,
                 remains,
-                removed.disks().stream().filter(disk -> disk.isInternal() || (wasMirrored && !disk.readOnly())).toList());
+                removed.disks().stream()
+                        .filter(disk -> disk.isInternal() || (wasMirrored && !disk.readOnly()))
+                        .toList());
     }
 
-    /** Whether the VM names a file that these disks replaced. A release changes all but the TPM's. */
+    /**
+     * Whether the VM names a file that these disks replaced. A release changes all but the TPM's.
+     */
     boolean supersede(VmSpec spec) {
-        return spec.disks().stream().anyMatch(disk -> indexOf(disk) >= 0 && (!disk.isTpm() || originals.size() == 1));
+        return spec.disks().stream()
+                .anyMatch(disk -> indexOf(disk) >= 0 && (!disk.isTpm() || originals.size() == 1));
     }
 
     /** Fails unless the VM has a place for each of these disks. */
     void requireAllIn(VmSpec spec) {
         if (originals.size() != remains.disks().size()
-                || spec.disks().stream().filter(disk -> indexOf(disk) >= 0).count() != originals.size()) {
+                || spec.disks().stream().filter(disk -> indexOf(disk) >= 0).count()
+                        != originals.size()) {
             throw otherDisks();
         }
     }
 
-    /** Returns the disk that replaced this file. Device names change with the bus, so paths count. */
+    /**
+     * Returns the disk that replaced this file. Device names change with the bus, so paths count.
+     */
     Optional<DiskSpec> replacing(DiskSpec file) {
         return Optional.of(indexOf(file)).filter(k -> k >= 0).map(remains.disks()::get);
     }
@@ -52,15 +60,20 @@ record EarlierDisks(VmName vm, Remains remains, List<DiskSpec> originals) {
     }
 
     VmInput.Request create(VmSpec spec) {
-        return new VmInput.CreateWithDisks(spec, false, Optional.of(remains.last()), new VmInput.Left(vm, List.of(remains)));
+        return new VmInput.CreateWithDisks(
+                spec, false, Optional.of(remains.last()), new VmInput.Left(vm, List.of(remains)));
     }
 
     String description() {
         return "the disks %s that '%s' left on %s (--with-old-disks=%s)"
                 .formatted(
-                        remains.disks().stream().map(DiskSpec::name).collect(Collectors.joining(", ")),
+                        remains.disks().stream()
+                                .map(DiskSpec::name)
+                                .collect(Collectors.joining(", ")),
                         vm,
-                        remains.newest().stream().map(ServerName::value).collect(Collectors.joining(" and ")),
+                        remains.newest().stream()
+                                .map(ServerName::value)
+                                .collect(Collectors.joining(" and ")),
                         remains.last());
     }
 

@@ -84,7 +84,12 @@ public final class Backup implements GuestLine {
      * @param withoutSource runs if this fails before there is a source to release
      */
     public static Backup begin(
-            QemuSettings settings, BackupJob job, Opener opener, BulkQueue queue, RemovalGuard guard, Runnable withoutSource) {
+            QemuSettings settings,
+            BackupJob job,
+            Opener opener,
+            BulkQueue queue,
+            RemovalGuard guard,
+            Runnable withoutSource) {
         Backup backup;
         try {
             backup = new Backup(settings, job, opener);
@@ -122,7 +127,6 @@ public final class Backup implements GuestLine {
 
     private void abort(String why) {
         fault = why;
-
     }
 
     private boolean isNextToDisks() {
@@ -152,7 +156,11 @@ public final class Backup implements GuestLine {
                     bytes,
                     read -> {
                         requireWanted();
-                        news.bytes(BackupCopy.COPIED + read.percent() * (100 - BackupCopy.COPIED) / 100, read.done(), read.total());
+                        news.bytes(
+                                BackupCopy.COPIED
+                                        + read.percent() * (100 - BackupCopy.COPIED) / 100,
+                                read.done(),
+                                read.total());
                     });
             news.percent(100);
             // Retention cannot be canceled once it has begun.
@@ -177,7 +185,10 @@ public final class Backup implements GuestLine {
     }
 
     private BulkQueue.Slot enter(BulkQueue queue) {
-        return queue.enter(BulkQueue.Urgency.BACKGROUND, source.priority(), "backups",
+        return queue.enter(
+                BulkQueue.Urgency.BACKGROUND,
+                source.priority(),
+                "backups",
                 others -> {
                     requireReadable();
                     news.waitingFor(others);
@@ -188,9 +199,12 @@ public final class Backup implements GuestLine {
     private void watchForStall() {
         try {
             while (!ended.await(1, TimeUnit.SECONDS)) {
-                if (fault.isEmpty() && !isPruning && System.nanoTime() - activeAt > LongTool.STALL_LIMIT.toNanos()) {
-                    news.failed("No progress for %d minutes. Check that the backup storage is responding."
-                            .formatted(LongTool.STALL_LIMIT.toMinutes()));
+                if (fault.isEmpty()
+                        && !isPruning
+                        && System.nanoTime() - activeAt > LongTool.STALL_LIMIT.toNanos()) {
+                    news.failed(
+                            "No progress for %d minutes. Check that the backup storage is responding."
+                                    .formatted(LongTool.STALL_LIMIT.toMinutes()));
                     close();
                 }
             }

@@ -81,12 +81,17 @@ final class BackupCopy {
         boolean changed = false;
         for (var disk : disks) {
             long before = copied;
-            LongConsumer progress = bytes ->
-                    news.bytes(new ByteCount(before + bytes, total).percent() * COPIED / 100, before + bytes, total);
+            LongConsumer progress =
+                    bytes ->
+                            news.bytes(
+                                    new ByteCount(before + bytes, total).percent() * COPIED / 100,
+                                    before + bytes,
+                                    total);
             var image = writer.image(disk.name());
             var base = writer.base(disk.name());
             if (base.isPresent()) {
-                changed |= images.saveChanges(disk.source(), disk.data(), base.get(), image, progress);
+                changed |=
+                        images.saveChanges(disk.source(), disk.data(), base.get(), image, progress);
             } else {
                 images.save(disk.source(), disk.data(), image, progress);
                 changed = true;

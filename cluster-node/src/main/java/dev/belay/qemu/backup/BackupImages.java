@@ -37,7 +37,22 @@ final class BackupImages {
 
     /** Saves a whole disk, and reports how many of its data bytes are done. */
     void save(RawDisk disk, DataMap data, Path to, LongConsumer progress) throws IOException {
-        run(tool("convert", "-p", "-U", "-c", "-o", ZSTD, "-t", "writeback", "-f", "raw", "-O", "qcow2", disk.name(), to.toString()),
+        run(
+                tool(
+                        "convert",
+                        "-p",
+                        "-U",
+                        "-c",
+                        "-o",
+                        ZSTD,
+                        "-t",
+                        "writeback",
+                        "-f",
+                        "raw",
+                        "-O",
+                        "qcow2",
+                        disk.name(),
+                        to.toString()),
                 status -> progress.accept(status.bytesOf(data.dataBytes())));
     }
 
@@ -48,18 +63,48 @@ final class BackupImages {
      * @param base relative to the new file
      * @return whether anything differs
      */
-    boolean saveChanges(RawDisk disk, DataMap data, Path base, Path to, LongConsumer progress) throws IOException {
+    boolean saveChanges(RawDisk disk, DataMap data, Path base, Path to, LongConsumer progress)
+            throws IOException {
         var earlier = map(to.resolveSibling(base).toString(), "qcow2");
         var chunks = data.union(earlier);
-        long compared = Math.clamp((long) chunks.cardinality() << DataMap.CHUNK_BITS, 1, data.size());
+        long compared =
+                Math.clamp((long) chunks.cardinality() << DataMap.CHUNK_BITS, 1, data.size());
         var ranges = Path.of(to + ".ranges.qcow2");
         try {
             var source = RangeImage.write(ranges, disk, data.size(), chunks, base);
             // Guests write 4 KiB blocks; larger clusters would save their neighbors, too.
             var options = ZSTD + (data.size() <= SMALL_CLUSTERS_UP_TO ? ",cluster_size=4096" : "");
-            run(tool("create", "-q", "-u", "-f", "qcow2", "-o", options, "-F", "qcow2", "-b", source, to.toString(), Long.toString(data.size())), _ -> {});
+            run(
+                    tool(
+                            "create",
+                            "-q",
+                            "-u",
+                            "-f",
+                            "qcow2",
+                            "-o",
+                            options,
+                            "-F",
+                            "qcow2",
+                            "-b",
+                            source,
+                            to.toString(),
+                            Long.toString(data.size())),
+                    _ -> {});
             long empty = Files.size(to);
-            run(tool("rebase", "-p", "-c", "-t", "writeback", "-f", "qcow2", "-F", "qcow2", "-b", base.toString(), to.toString()),
+            run(
+                    tool(
+                            "rebase",
+                            "-p",
+                            "-c",
+                            "-t",
+                            "writeback",
+                            "-f",
+                            "qcow2",
+                            "-F",
+                            "qcow2",
+                            "-b",
+                            base.toString(),
+                            to.toString()),
                     status -> {
                         // rebase counts only what it compares, but as a part of the whole disk.
                         double done = Math.min(1, (double) status.bytesOf(data.size()) / compared);
@@ -73,18 +118,27 @@ final class BackupImages {
 
     /** Runs at a low priority, because guests go first. */
     private LongTool tool(String... arguments) {
-        return LongTool.of(Stream.concat(Stream.of("nice", "-n", "10", program), Stream.of(arguments)).toList());
+        return LongTool.of(
+                Stream.concat(Stream.of("nice", "-n", "10", program), Stream.of(arguments))
+                        .toList());
     }
 
     private void run(LongTool tool, LongTool.Listener listener) throws IOException {
-        var result = tool.run(status -> {
-            check.run();
-            listener.running(status);
-        });
+        var result =
+                tool.run(status -> {
+                    check.run();
+                    listener.running(status);
+                });
         if (!result.ok()) {
             // Each request in flight repeats the first error.
-            throw new HypervisorException("The disk could not be saved: "
-                    + result.output().strip().lines().findFirst().orElseGet(result::complaint), true);
+            throw new HypervisorException(
+                    "The disk could not be saved: "
+                            + result.output()
+                                    .strip()
+                                    .lines()
+                                    .findFirst()
+                                    .orElseGet(result::complaint),
+                    true);
         }
     }
 }

@@ -8,7 +8,8 @@ import java.io.InputStream;
 import java.util.BitSet;
 
 /**
- * Where an image may hold anything but zeros. It takes 64 KiB per TiB, however many holes there are.
+ * Where an image may hold anything but zeros. It takes 64 KiB per TiB, however many holes there
+ * are.
  */
 final class DataMap {
     /** The largest cluster size of qcow2, 2 MiB. */
@@ -20,13 +21,15 @@ final class DataMap {
 
     /** Reads the output of {@code qemu-img map --output=json}. */
     void read(InputStream output) throws IOException {
-        try (var extents = StoredJson.MAPPER.readerFor(JsonNode.class).<JsonNode>readValues(output)) {
+        try (var extents =
+                StoredJson.MAPPER.readerFor(JsonNode.class).<JsonNode>readValues(output)) {
             while (extents.hasNextValue()) {
                 var extent = extents.nextValue();
                 long length = extent.path("length").asLong();
                 // A gap would silently be left out of the backup.
                 if (extent.path("start").asLong(-1) != size || length <= 0) {
-                    throw new HypervisorException("qemu-img reported an invalid extent: " + extent, true);
+                    throw new HypervisorException(
+                            "qemu-img reported an invalid extent: " + extent, true);
                 }
                 if (!extent.path("zero").asBoolean()) {
                     chunks.set(chunkAt(size), chunkAt(size + length - 1) + 1);

@@ -24,7 +24,8 @@ public final class OfflineSource implements BackupSource {
     /**
      * @param files by disk name; nothing may have them open now
      */
-    public OfflineSource(Map<String, Path> files, int priority, Runnable onRelease) throws IOException {
+    public OfflineSource(Map<String, Path> files, int priority, Runnable onRelease)
+            throws IOException {
         this.priority = priority;
         this.files = Map.copyOf(files);
         this.onRelease = onRelease;
@@ -45,7 +46,8 @@ public final class OfflineSource implements BackupSource {
     @Override
     public Map<String, RawDisk> open(Consumer<String> abort) {
         return files.entrySet().stream()
-                .collect(Collectors.toMap(Map.Entry::getKey, file -> RawDisk.file(file.getValue())));
+                .collect(
+                        Collectors.toMap(Map.Entry::getKey, file -> RawDisk.file(file.getValue())));
     }
 
     @Override

@@ -38,7 +38,8 @@ final class RangeImage {
      *
      * @param base a qcow2 image, relative to the new file
      */
-    static String write(Path file, RawDisk disk, long size, BitSet chunks, Path base) throws IOException {
+    static String write(Path file, RawDisk disk, long size, BitSet chunks, Path base)
+            throws IOException {
         int tables = Math.toIntExact(Math.ceilDiv(size, CLUSTER * (CLUSTER / Long.BYTES)));
         try (var out = new RandomAccessFile(file.toFile(), "rw")) {
             out.setLength(0);
@@ -58,11 +59,13 @@ final class RangeImage {
             }
             out.setLength(L2_AT + tables * CLUSTER);
         }
-        return "json:" + StoredJson.MAPPER.writeValueAsString(Map.of(
-                "driver", "qcow2",
-                "file", Map.of("driver", "file", "filename", file.toString()),
-                "data-file", disk.options(),
-                "backing", Map.of("driver", "qcow2")));
+        return "json:"
+                + StoredJson.MAPPER.writeValueAsString(
+                        Map.of(
+                                "driver", "qcow2",
+                                "file", Map.of("driver", "file", "filename", file.toString()),
+                                "data-file", disk.options(),
+                                "backing", Map.of("driver", "qcow2")));
     }
 
     private static byte[] header(long size, int tables, Path base) {

@@ -88,11 +88,14 @@ public final class SnapshotSource implements BackupSource {
     public Optional<String> diagnose() {
         var manifest = replica.manifest();
         for (int k : manifest.spec().mirroredDisks()) {
-            try (var disk = NbdClient.open(settings.nbdAddress(), manifest.nbdPort(), DiskSnapshot.export(k))) {
+            try (var disk =
+                    NbdClient.open(
+                            settings.nbdAddress(), manifest.nbdPort(), DiskSnapshot.export(k))) {
                 disk.read(0, 512);
             } catch (NbdClient.DiskError _) {
-                return Optional.of("The point in time was lost, because %s on %s could not buffer the blocks that the guest overwrote. Check that storage for errors, free space and overload, and try again."
-                        .formatted(settings.disksDir(), replica.right().server()));
+                return Optional.of(
+                        "The point in time was lost, because %s on %s could not buffer the blocks that the guest overwrote. Check that storage for errors, free space and overload, and try again."
+                                .formatted(settings.disksDir(), replica.right().server()));
             } catch (IOException _) {
                 return Optional.of(interrupted());
             }

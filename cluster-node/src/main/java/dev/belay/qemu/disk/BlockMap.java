@@ -21,7 +21,8 @@ public final class BlockMap {
      * @param depth the index in the chain of the image that has it
      * @param fileEnd where it ends in its file; 0 if QEMU does not say
      */
-    public record Range(long start, long length, int depth, long fileEnd, boolean zero, boolean compressed) {}
+    public record Range(
+            long start, long length, int depth, long fileEnd, boolean zero, boolean compressed) {}
 
     /** Returns by how many bytes an intact file may end before its data does. */
     public static long slack(String format) {
@@ -36,7 +37,10 @@ public final class BlockMap {
 
     /** Passes each range to {@code ranges} on another thread. What that throws is passed on. */
     public static Tool.Result read(
-            QemuSettings settings, List<String> image, Consumer<Range> ranges, LongTool.Listener listener)
+            QemuSettings settings,
+            List<String> image,
+            Consumer<Range> ranges,
+            LongTool.Listener listener)
             throws IOException {
         var command = new ArrayList<>(List.of(settings.img().toString(), "map", "--output=json"));
         command.addAll(image);
@@ -54,7 +58,9 @@ public final class BlockMap {
                                     range.path("start").asLong(),
                                     length,
                                     range.path("depth").asInt(),
-                                    range.has("offset") ? range.path("offset").asLong() + length : 0,
+                                    range.has("offset")
+                                            ? range.path("offset").asLong() + length
+                                            : 0,
                                     range.path("zero").asBoolean(),
                                     range.path("compressed").asBoolean()));
                 }

@@ -52,10 +52,13 @@ public final class ImageEnd {
      */
     Optional<String> trouble(Path image, String format) {
         // A large image is not checked in time. It is checked again before it is used.
-        return trouble(image, format, command -> {
-            var result = Tool.run(CHECK, command);
-            return result.status() < 0 || isWhole(result);
-        });
+        return trouble(
+                image,
+                format,
+                command -> {
+                    var result = Tool.run(CHECK, command);
+                    return result.status() < 0 || isWhole(result);
+                });
     }
 
     private Optional<String> trouble(Path image, String format, Predicate<List<String>> passes) {

@@ -28,7 +28,7 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class ImageSource {
     private static final Set<String> KNOWN = Set.of("raw", "qcow2");
-    
+
     private final QemuSettings settings;
     private final ImageEnd end;
 
@@ -45,7 +45,8 @@ public final class ImageSource {
      * @param size of the disk, in bytes
      * @param lengths of its files, by the offset on the disk at which each starts
      */
-    public record Source(Path file, String format, boolean medium, long size, NavigableMap<Long, Long> lengths) {
+    public record Source(
+            Path file, String format, boolean medium, long size, NavigableMap<Long, Long> lengths) {
         public long length() {
             return lengths.values().stream().mapToLong(Long::longValue).sum();
         }
@@ -61,7 +62,8 @@ public final class ImageSource {
                     case ImageContent.Qcow2 _ -> info(file, "-f", "qcow2");
                     case ImageContent.Differencing _ ->
                             throw refusal(file, ImageContent.Differencing.WHY);
-                    case ImageContent.Other _ -> info(file, "-f", descriptor.isPresent() ? "vmdk" : "raw");
+                    case ImageContent.Other _ ->
+                            info(file, "-f", descriptor.isPresent() ? "vmdk" : "raw");
                     // Its mark tells qemu-img what it is; no guest wrote that.
                     case ImageContent.Foreign _ -> info(file);
                 };
@@ -70,7 +72,9 @@ public final class ImageSource {
             throw refusal(
                     file, "is %s. On this server, run: %s. Then add the new file.", what, remedy);
         }
-        var lengths = refuseOtherFiles(file, told, descriptor.flatMap(VmdkDescriptor::parent).isPresent());
+        var lengths =
+                refuseOtherFiles(
+                        file, told, descriptor.flatMap(VmdkDescriptor::parent).isPresent());
         var trouble = end.trouble(file, format);
         if (trouble.isPresent()) {
             throw refusal(file, "%s", trouble.get());
@@ -85,7 +89,8 @@ public final class ImageSource {
 
     private static Optional<VmdkDescriptor> descriptor(Path file) throws IOException {
         try (var in = Files.newInputStream(file)) {
-            return Optional.of(new VmdkDescriptor(in.readNBytes(VmdkDescriptor.MAX_BYTES))).filter(VmdkDescriptor::isVmdk);
+            return Optional.of(new VmdkDescriptor(in.readNBytes(VmdkDescriptor.MAX_BYTES)))
+                    .filter(VmdkDescriptor::isVmdk);
         }
     }
 
@@ -109,12 +114,15 @@ public final class ImageSource {
     }
 
     /**
-     * Returns the lengths of its files. A VMDK may have other files in its folder. A guest
-     * with a raw disk there can write such a list of files, too, so none is taken that may be
-     * another guest's disk.
+     * Returns the lengths of its files. A VMDK may have other files in its folder. A guest with a
+     * raw disk there can write such a list of files, too, so none is taken that may be another
+     * guest's disk.
      */
-    private static NavigableMap<Long, Long> refuseOtherFiles(Path file, JsonNode told, boolean hasParent) throws IOException {
-        if (hasParent || told.has("backing-filename") || told.at("/format-specific/data").has("data-file")) {
+    private static NavigableMap<Long, Long> refuseOtherFiles(
+            Path file, JsonNode told, boolean hasParent) throws IOException {
+        if (hasParent
+                || told.has("backing-filename")
+                || told.at("/format-specific/data").has("data-file")) {
             throw refusal(
                     file,
                     "depends on another file. Flatten it on a machine that has both files: qemu-img convert -O qcow2 %s <new file>. Then add the new file.",
@@ -162,7 +170,9 @@ public final class ImageSource {
         return run(file, words, settings.patience(), _ -> {});
     }
 
-    private JsonNode run(Path file, List<String> words, Duration stallLimit, LongTool.Listener listener) throws IOException {
+    private JsonNode run(
+            Path file, List<String> words, Duration stallLimit, LongTool.Listener listener)
+            throws IOException {
         var command = new ArrayList<>(List.of(settings.img().toString()));
         command.addAll(words);
         command.add(file.toString());
@@ -192,8 +202,8 @@ public final class ImageSource {
     }
 
     /**
-     * Fails if an image ends before its data does. QEMU would read zeros there.
-     * Takes longer than {@link #look}.
+     * Fails if an image ends before its data does. QEMU would read zeros there. Takes longer than
+     * {@link #look}.
      */
     public void refuseCutOff(Source source, LongTool.Listener listener) throws IOException {
         if (KNOWN.contains(source.format())) {
@@ -208,7 +218,12 @@ public final class ImageSource {
                         settings,
                         List.of("-f", source.format(), source.file().toString()),
                         range -> {
-                            long missing = range.fileEnd() - source.lengths().headMap(range.start(), true).lastEntry().getValue();
+                            long missing =
+                                    range.fileEnd()
+                                            - source.lengths()
+                                                    .headMap(range.start(), true)
+                                                    .lastEntry()
+                                                    .getValue();
                             if (missing > BlockMap.slack(source.format())) {
                                 throw refusal(
                                         source.file(),
@@ -218,7 +233,10 @@ public final class ImageSource {
                         },
                         listener);
         if (!result.ok()) {
-            throw refusal(source.file(), "is damaged or truncated: %s. Download or copy it again.", result.complaint());
+            throw refusal(
+                    source.file(),
+                    "is damaged or truncated: %s. Download or copy it again.",
+                    result.complaint());
         }
     }
 

@@ -1,6 +1,5 @@
 package dev.belay.qemu.disk;
 
-import java.nio.channels.FileChannel;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.VmName;
@@ -11,6 +10,7 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;

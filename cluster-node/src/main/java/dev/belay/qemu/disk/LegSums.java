@@ -1,13 +1,9 @@
 package dev.belay.qemu.disk;
 
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.TimeoutException;
-import java.util.concurrent.TimeUnit;
-import dev.belay.os.Waiting;
-import java.util.BitSet;
 import com.sun.nio.file.ExtendedOpenOption;
 import dev.belay.os.Failures;
 import dev.belay.os.SparseFile;
+import dev.belay.os.Waiting;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
@@ -17,14 +13,16 @@ import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.List;
+import java.util.BitSet;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * A hash of each chunk of a raw disk. Two servers that have the same one have the same bytes there,

@@ -27,7 +27,12 @@ final class NewLegs {
     private final ImportedDisks imported;
     private final CopyWatch watch;
 
-    NewLegs(LegPaths paths, LegMarks marks, QemuImg images, ImportedDisks imported, CopyWatch watch) {
+    NewLegs(
+            LegPaths paths,
+            LegMarks marks,
+            QemuImg images,
+            ImportedDisks imported,
+            CopyWatch watch) {
         this.watch = watch;
         this.imported = imported;
         this.paths = paths;
@@ -96,12 +101,14 @@ final class NewLegs {
      * was created.
      */
     private void copy(DiskSpec disk, String image, long bytes, Path to) throws IOException {
-        try (var check = new BackgroundCheck(progress -> Verification.ofImage(Path.of(image), progress))) {
+        try (var check =
+                new BackgroundCheck(progress -> Verification.ofImage(Path.of(image), progress))) {
             images.copy(disk, image, bytes, to);
-            var problem = check.await(verified -> {
-                watch.check();
-                watch.progress(verified);
-            });
+            var problem =
+                    check.await(verified -> {
+                        watch.check();
+                        watch.progress(verified);
+                    });
             if (problem.isPresent()) {
 
                 throw new HypervisorException(

@@ -97,7 +97,12 @@ public final class QemuImg {
         var words = new ArrayList<>(List.of(program));
         words.addAll(List.of(command));
         words.addAll(List.of("-U", "--output=json", "-f", disk.format(), image));
-        var result = run("be read from " + image, disk.name(), LongTool.of(words).withStallLimit(stallLimit), 0);
+        var result =
+                run(
+                        "be read from " + image,
+                        disk.name(),
+                        LongTool.of(words).withStallLimit(stallLimit),
+                        0);
         try {
             return StoredJson.MAPPER.readTree(result);
         } catch (JsonProcessingException e) {
@@ -124,7 +129,23 @@ public final class QemuImg {
             run(
                     "be copied from " + image,
                     disk.name(),
-                    LongTool.of(List.of(program, "convert", "-p", "-W", "-S", SMALLEST_HOLE, "-f", disk.format(), "-O", "raw", "-t", cache(to), image, to.toString())), needed);
+                    LongTool.of(
+                            List.of(
+                                    program,
+                                    "convert",
+                                    "-p",
+                                    "-W",
+                                    "-S",
+                                    SMALLEST_HOLE,
+                                    "-f",
+                                    disk.format(),
+                                    "-O",
+                                    "raw",
+                                    "-t",
+                                    cache(to),
+                                    image,
+                                    to.toString())),
+                    needed);
         } catch (HypervisorException e) {
             Files.deleteIfExists(to);
             throw e;
@@ -150,17 +171,19 @@ public final class QemuImg {
         run(
                 "be set up with overlay " + overlay,
                 disk.name(),
-                LongTool.of(List.of(
-                        program,
-                        "create",
-                        "-q",
-                        "-f",
-                        "qcow2",
-                        "-b",
-                        below.getFileName().toString(),
-                        "-F",
-                        format,
-                        overlay.toString())), 0);
+                LongTool.of(
+                        List.of(
+                                program,
+                                "create",
+                                "-q",
+                                "-f",
+                                "qcow2",
+                                "-b",
+                                below.getFileName().toString(),
+                                "-F",
+                                format,
+                                overlay.toString())),
+                0);
     }
 
     /**
@@ -189,7 +212,9 @@ public final class QemuImg {
         run(
                 "be merged with overlay " + overlay,
                 disk,
-                LongTool.of(List.of(program, "commit", "-p", "-d", "-f", "qcow2", overlay.toString())), overlay.toFile().length());
+                LongTool.of(
+                        List.of(program, "commit", "-p", "-d", "-f", "qcow2", overlay.toString())),
+                overlay.toFile().length());
     }
 
     /** Whether it did nothing because another program has the image open and writes to it. */
@@ -201,12 +226,13 @@ public final class QemuImg {
     private String run(String aim, String disk, LongTool tool, long totalBytes) {
         Tool.Result result;
         try {
-            result = tool.run(status -> {
-                watch.check();
-                if (totalBytes > 0) {
-                    watch.progress(new ByteCount(status.bytesOf(totalBytes), totalBytes));
-                }
-            });
+            result =
+                    tool.run(status -> {
+                        watch.check();
+                        if (totalBytes > 0) {
+                            watch.progress(new ByteCount(status.bytesOf(totalBytes), totalBytes));
+                        }
+                    });
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

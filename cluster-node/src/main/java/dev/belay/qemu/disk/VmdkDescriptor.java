@@ -21,7 +21,8 @@ public final class VmdkDescriptor {
     private static final int SECTOR = 512;
     private static final Pattern EXTENT =
             Pattern.compile("(RW|RDONLY|NOACCESS)\\s++(\\d{1,12})\\s++(\\w{1,20})");
-    private static final Set<String> TYPES = Set.of("FLAT", "SPARSE", "VMFS", "VMFSSPARSE", "SESPARSE");
+    private static final Set<String> TYPES =
+            Set.of("FLAT", "SPARSE", "VMFS", "VMFSSPARSE", "SESPARSE");
 
     private final boolean isEmbedded;
     private final boolean isBareExtent;
@@ -39,7 +40,10 @@ public final class VmdkDescriptor {
         isEmbedded = all.startsWith("KDMV");
         int start = isEmbedded ? Math.min(SECTOR, all.length()) : 0;
         int end = all.indexOf('\0', start);
-        all.substring(start, end < 0 ? all.length() : end).lines().map(String::strip).forEach(this::parse);
+        all.substring(start, end < 0 ? all.length() : end)
+                .lines()
+                .map(String::strip)
+                .forEach(this::parse);
         isBareExtent =
                 all.startsWith("COWD")
                         || all.startsWith("\u00be\u00ba\u00fe\u00ca")
@@ -86,7 +90,10 @@ public final class VmdkDescriptor {
     /** Returns the path that the parent disk had on the old host. */
     public Optional<String> parent() {
         var hint = get("parentfilenamehint");
-        var charset = isUtf8(hint) ? StandardCharsets.UTF_8 : Charset.forName(encoding(), StandardCharsets.UTF_8);
+        var charset =
+                isUtf8(hint)
+                        ? StandardCharsets.UTF_8
+                        : Charset.forName(encoding(), StandardCharsets.UTF_8);
         return Optional.of(decoded(hint, charset)).filter(name -> !name.isEmpty());
     }
 
@@ -111,7 +118,8 @@ public final class VmdkDescriptor {
         var sectorSize = settings.getOrDefault("ddb.logicalsectorsize", "512");
         if (!sectorSize.equals("512")) {
             return found(
-                    "has logical sectors of %s bytes, but Belay's disks have 512.".formatted(Fields.shown(sectorSize)),
+                    "has logical sectors of %s bytes, but Belay's disks have 512."
+                            .formatted(Fields.shown(sectorSize)),
                     "In the guest, copy the data to a new disk with 512-byte sectors.");
         }
         // An exported stream is always complete, whatever ID its exporter left in it.
@@ -127,7 +135,8 @@ public final class VmdkDescriptor {
         }
         if (!hasUtf8Names) {
             return found(
-                    "names its files in the encoding %s, which QEMU cannot read.".formatted(encoding()),
+                    "names its files in the encoding %s, which QEMU cannot read."
+                            .formatted(encoding()),
                     "Convert this descriptor with iconv -f %s -t UTF-8.".formatted(encoding()));
         }
         return unsupportedExtent.map(type ->
@@ -141,7 +150,8 @@ public final class VmdkDescriptor {
         return isEmbedded || qemuBytes == sectors * SECTOR
                 ? Optional.empty()
                 : found(
-                        "lists extents of %d bytes in total, but QEMU reads %d.".formatted(sectors * SECTOR, qemuBytes),
+                        "lists extents of %d bytes in total, but QEMU reads %d."
+                                .formatted(sectors * SECTOR, qemuBytes),
                         "Remove any blank line directly before an extent, and check that the extent files belong to this disk.");
     }
 }

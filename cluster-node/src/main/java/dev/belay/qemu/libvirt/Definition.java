@@ -143,7 +143,8 @@ public final class Definition {
 
     /** Returns the TPM's profile, unless its state has the format of libtpms 0.9. */
     public Optional<String> tpmProfile() {
-        return given(domain.get("devices/tpm/backend/profile", "name")).filter(name -> !name.equals("null"));
+        return given(domain.get("devices/tpm/backend/profile", "name"))
+                .filter(name -> !name.equals("null"));
     }
 
     public boolean usesHugePages() {

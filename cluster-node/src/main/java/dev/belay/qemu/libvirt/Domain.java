@@ -138,7 +138,9 @@ public final class Domain implements AutoCloseable {
 
     /** Returns the definition that was removed when the VM last left Belay. */
     public Optional<Definition> removed() {
-        return Optional.of(Virsh.read(saved("removed"))).filter(xml -> !xml.isEmpty()).map(Definition::new);
+        return Optional.of(Virsh.read(saved("removed")))
+                .filter(xml -> !xml.isEmpty())
+                .map(Definition::new);
     }
 
     /** Returns the names that the VM has had in Belay. */

@@ -39,7 +39,8 @@ public final class DomainSync {
      * @param vms the adopted VMs, by UUID
      * @param hasInstance whether this node has had libvirt start the VM, other than for a trial
      */
-    public DomainSync(Supplier<Map<String, VmSpec>> vms, Predicate<VmName> hasInstance, TrialStart.Tpm tpm) {
+    public DomainSync(
+            Supplier<Map<String, VmSpec>> vms, Predicate<VmName> hasInstance, TrialStart.Tpm tpm) {
         this.vms = vms;
         this.hasInstance = hasInstance;
         this.tpm = tpm;
@@ -94,10 +95,16 @@ public final class DomainSync {
                             ? outage.or(() -> failure(domain::abandon))
                             : failure(() -> prepare(domain, spec));
             int failures = tried.containsKey(uuid) ? tried.get(uuid).failures() : 0;
-            var delay = spec == null ? RETRY : problem.map(why -> retryDelay(why, failures)).orElse(RETEST);
+            var delay =
+                    spec == null
+                            ? RETRY
+                            : problem.map(why -> retryDelay(why, failures)).orElse(RETEST);
             tried.put(
                     uuid,
-                    new Tried(conditions(spec), System.nanoTime() + delay.toNanos(), problem.isEmpty() ? 0 : failures + 1));
+                    new Tried(
+                            conditions(spec),
+                            System.nanoTime() + delay.toNanos(),
+                            problem.isEmpty() ? 0 : failures + 1));
             if (spec != null) {
                 TrialStart.record(spec.adopted().orElseThrow(), problem.orElse(""));
             } else {
@@ -128,7 +135,9 @@ public final class DomainSync {
     }
 
     private static Duration retryDelay(String problem, int failures) {
-        return problem.startsWith(TrialStart.FAILED) && hasOtherHooks() ? RETRY.multipliedBy(1L << Math.min(failures, MAX_DOUBLINGS)) : RETRY;
+        return problem.startsWith(TrialStart.FAILED) && hasOtherHooks()
+                ? RETRY.multipliedBy(1L << Math.min(failures, MAX_DOUBLINGS))
+                : RETRY;
     }
 
     /** Each trial runs them, which may disturb the VM on another server. */

@@ -34,8 +34,14 @@ public record Hook(Virsh virsh) {
         var directory = file().resolveSibling("");
         return Stream.concat(
                         Stream.of(directory.resolveSibling(virsh.directory())),
-                        Stream.ofNullable(directory.toFile().list()).flatMap(Stream::of).sorted().map(directory::resolve))
-                .filter(hook -> Files.isRegularFile(hook) && Files.isExecutable(hook) && !hook.equals(file()))
+                        Stream.ofNullable(directory.toFile().list())
+                                .flatMap(Stream::of)
+                                .sorted()
+                                .map(directory::resolve))
+                .filter(hook ->
+                        Files.isRegularFile(hook)
+                                && Files.isExecutable(hook)
+                                && !hook.equals(file()))
                 .toList();
     }
 

@@ -20,7 +20,8 @@ final class StartProgress {
     /** Runs the call, and interrupts it once {@code allocated} has not grown for the limit. */
     static Tool.Result await(Supplier<Tool.Result> call, LongSupplier allocated, Duration limit) {
         var result = new CompletableFuture<Tool.Result>();
-        var thread = Thread.ofVirtual().name("virsh-create").start(() -> result.complete(call.get()));
+        var thread =
+                Thread.ofVirtual().name("virsh-create").start(() -> result.complete(call.get()));
         long most = 0;
         long grewAt = System.nanoTime();
         try {
@@ -43,8 +44,12 @@ final class StartProgress {
     /** Returns the memory of the process in this PID file, or 0 while there is none. */
     static long allocatedKiB(Path pidFile) {
         try {
-            var status = Files.readString(Path.of("/proc", Files.readString(pidFile).strip(), "status"));
-            return MEMORY.matcher(status).results().mapToLong(found -> Long.parseLong(found.group(1))).sum();
+            var status =
+                    Files.readString(Path.of("/proc", Files.readString(pidFile).strip(), "status"));
+            return MEMORY.matcher(status)
+                    .results()
+                    .mapToLong(found -> Long.parseLong(found.group(1)))
+                    .sum();
         } catch (IOException _) {
             return 0;
         }

@@ -24,8 +24,8 @@ final class TrialDisks implements Closeable {
     }
 
     /**
-     * Returns QEMU's options. Only an adoption requires the drivers for mirrors: a
-     * failed trial prevents starts, and a VM that is already adopted can run without them.
+     * Returns QEMU's options. Only an adoption requires the drivers for mirrors: a failed trial
+     * prevents starts, and a VM that is already adopted can run without them.
      */
     List<String> arguments(VmSpec spec, boolean isAdoption) {
         var nodes = new ArrayList<String>();
@@ -34,7 +34,8 @@ final class TrialDisks implements Closeable {
         }
         nodes.add(
                 "nbd,node-name=remote,server.type=inet,server.host=%s,server.port=%d"
-                        .formatted(server.getInetAddress().getHostAddress(), server.getLocalPort()));
+                        .formatted(
+                                server.getInetAddress().getHostAddress(), server.getLocalPort()));
         if (isAdoption && !spec.mirroredDisks().isEmpty()) {
             nodes.add("blkdebug,node-name=gap,image.driver=null-co,image.size=" + SIZE);
             nodes.add("quorum,node-name=both,vote-threshold=2,children.0=remote,children.1=gap");

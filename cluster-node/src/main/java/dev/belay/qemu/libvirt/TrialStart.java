@@ -81,7 +81,9 @@ public final class TrialStart {
         if (error.contains("is not whitelisted") || error.contains("Unknown driver")) {
             return " libvirt's QEMU lacks a block driver that Belay needs. Run the VM on Belay's own QEMU instead: belay vm import.";
         }
-        return error.contains("Permission denied") ? " Check the kernel log for AppArmor or SELinux denials." : "";
+        return error.contains("Permission denied")
+                ? " Check the kernel log for AppArmor or SELinux denials."
+                : "";
     }
 
     /** Returns whether the hook ran. */
@@ -103,10 +105,17 @@ public final class TrialStart {
             directory.create(spec.disks().size());
             Taps.create(taps);
             try (var disks = new TrialDisks();
-                    Closeable _ = spec.hardware().hasTpm() ? tpm.listen(spec, directory.tpmSocket()) : () -> {}) {
+                    Closeable _ =
+                            spec.hardware().hasTpm()
+                                    ? tpm.listen(spec, directory.tpmSocket())
+                                    : () -> {}) {
                 // Huge pages that the trial took could be missing for a real start.
                 domain.createPaused(
-                        spec, definition.without("memoryBacking").onQemu(taps, disks.arguments(spec, !domain.isAdopted())), directory);
+                        spec,
+                        definition
+                                .without("memoryBacking")
+                                .onQemu(taps, disks.arguments(spec, !domain.isAdopted())),
+                        directory);
             }
             return Files.notExists(directory.ticketFile());
         } catch (HypervisorException e) {

@@ -1,11 +1,11 @@
 package dev.belay.qemu.pair;
 
-import java.util.function.Consumer;
 import dev.belay.decision.cluster.Transfer;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /** How long a copy will still take, by what it did in the last seconds. Any thread. */
 public final class CopyPace {

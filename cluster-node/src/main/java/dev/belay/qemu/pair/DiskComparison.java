@@ -1,11 +1,9 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.qemu.disk.ChunkSet;
 import dev.belay.model.DiskKind;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
-import dev.belay.qemu.disk.LegSums;
-import dev.belay.qemu.disk.LegSums.Range;
+import dev.belay.qemu.disk.ChunkSet;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Manifest;

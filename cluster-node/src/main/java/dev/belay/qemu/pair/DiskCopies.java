@@ -278,8 +278,10 @@ final class DiskCopies {
             long offset = job.path("offset").asLong();
             var whole = data.get(k);
             place += offset;
-            isMapping |= !refills && job.path("len").asLong() == 0
-                    && job.path("status").asText().equals("running");
+            isMapping |=
+                    !refills
+                            && job.path("len").asLong() == 0
+                            && job.path("status").asText().equals("running");
             done += whole == null ? offset : whole.before(offset);
             total += whole == null ? job.path("len").asLong() : whole.total();
             var copied = !refills || job.path("status").asText().equals("pending");

@@ -1,12 +1,9 @@
 package dev.belay.qemu.pair;
 
-import java.util.concurrent.atomic.AtomicInteger;
+import dev.belay.decision.CopyStage;
 import dev.belay.input.StepNews;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.ChunkSet;
-import java.nio.file.Path;
-import java.nio.file.Files;
-import dev.belay.decision.CopyStage;
 import dev.belay.qemu.disk.LegSums;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
@@ -16,13 +13,14 @@ import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.replica.HypervisorException;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
-import java.util.function.IntConsumer;
 
 /**
  * Compares both copies of a running VM's disks. Blocks.
@@ -64,7 +62,11 @@ public final class DiskVerification {
                         now.waitingFor()
                                 .ifPresentOrElse(
                                         news::waitingFor,
-                                        () -> news.bytes(percent.get(), now.bytes(), now.totalBytes())));
+                                        () ->
+                                                news.bytes(
+                                                        percent.get(),
+                                                        now.bytes(),
+                                                        now.totalBytes())));
         try (var ticket = SyncTicket.forVerification(queue, manifest.spec())) {
             return compare(
                     new RaiseProgress(
@@ -108,7 +110,7 @@ public final class DiskVerification {
                                 QemuCommand.export(manifest.spec(), k, manifest.right().epoch()));
                 var peer = half.openPeerDisk(k)) {
             for (var ranges = chunks.ranges().iterator(); ranges.hasNext(); ) {
- var range = ranges.next();
+                var range = ranges.next();
                 for (long at = range.from();
                         at < range.end() && damaged < MOST_COUNTED;
                         at += STEP) {

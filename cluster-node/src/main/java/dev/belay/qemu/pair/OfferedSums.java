@@ -1,22 +1,22 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.model.PairPurpose;
-import java.io.UncheckedIOException;
-import java.util.Optional;
 import dev.belay.os.Waiting;
+import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.LegSums;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.StorageDaemon;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ConcurrentHashMap;
@@ -97,7 +97,12 @@ public final class OfferedSums {
             new StorageDaemon(settings, server)
                     .remove(PairCommand.sums(k), List.of(PairCommand.sums(k)));
         }
-        begin(settings, replica, new PairQmp(replica.right(), () -> server), true, Optional.empty());
+        begin(
+                settings,
+                replica,
+                new PairQmp(replica.right(), () -> server),
+                true,
+                Optional.empty());
     }
 
     private static Path leg(QemuSettings settings, Replica replica, int k) {
@@ -106,7 +111,12 @@ public final class OfferedSums {
                 .file(spec.name(), spec.disks().get(k), replica.right().epoch());
     }
 
-    private static void begin(QemuSettings settings, Replica replica, PairQmp server, boolean isCompared, Optional<SyncTicket> ticket)
+    private static void begin(
+            QemuSettings settings,
+            Replica replica,
+            PairQmp server,
+            boolean isCompared,
+            Optional<SyncTicket> ticket)
             throws IOException {
         var offered = new ArrayList<Offered>();
         try {

@@ -1,8 +1,8 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.qemu.disk.ChunkSet;
 import dev.belay.model.PairAddress;
 import dev.belay.os.Waiting;
+import dev.belay.qemu.disk.ChunkSet;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.LegSums;
 import dev.belay.qemu.disk.NbdClient;
@@ -77,8 +77,8 @@ final class PeerSums {
      *
      * @param share the percentage at which this ends
      */
-    Map<Integer, ChunkSet> differences(
-            RaiseProgress told, int share, Runnable checkAborted) throws IOException {
+    Map<Integer, ChunkSet> differences(RaiseProgress told, int share, Runnable checkAborted)
+            throws IOException {
         var found = new TreeMap<Integer, ChunkSet>();
         for (var k : disks) {
             told.beginAnew();

@@ -20,8 +20,8 @@ import org.slf4j.LoggerFactory;
  * Makes QEMU refuse {@code virsh resume} until a migration is decided (safety.md 24). Blocks.
  *
  * <p>A migration leaves all block nodes inactive on both sides, and QEMU resumes a guest only if it
- * can activate them. The guard is a node whose activation always fails. It lives in QEMU, so it also
- * holds while the node process is down.
+ * can activate them. The guard is a node whose activation always fails. It lives in QEMU, so it
+ * also holds while the node process is down.
  */
 record ResumeGuard(PairQmp qmp) {
     private static final Logger log = LoggerFactory.getLogger(ResumeGuard.class);
@@ -34,7 +34,8 @@ record ResumeGuard(PairQmp qmp) {
     private static final Duration SETTLE_LIMIT = Duration.ofSeconds(1);
 
     /** The running {@link #undoResumes} of each target. */
-    private static final Map<QmpClient, CompletableFuture<Void>> WATCHES = new ConcurrentHashMap<>();
+    private static final Map<QmpClient, CompletableFuture<Void>> WATCHES =
+            new ConcurrentHashMap<>();
 
     /** Adds the guard. QEMU activates nodes in order, so the disks' nodes must already exist. */
     void add() {
@@ -81,7 +82,8 @@ record ResumeGuard(PairQmp qmp) {
                 return;
             }
             if (isComplete) {
-                log.warn("Ending a migration target that was resumed in libvirt as its guest arrived");
+                log.warn(
+                        "Ending a migration target that was resumed in libvirt as its guest arrived");
             }
             qmp.run(isComplete ? "quit" : "stop");
         }
@@ -110,8 +112,10 @@ record ResumeGuard(PairQmp qmp) {
      * stays in a state that only a completed migration leaves.
      */
     private void migrateToNowhere() {
-        log.warn("The migration failed in its last step; QEMU must read the guest's memory once before it can resume");
-        qmp.capabilities(false, "return-path", "pause-before-switchover", "auto-converge", "multifd");
+        log.warn(
+                "The migration failed in its last step; QEMU must read the guest's memory once before it can resume");
+        qmp.capabilities(
+                false, "return-path", "pause-before-switchover", "auto-converge", "multifd");
         var loopback = InetAddress.getLoopbackAddress();
         try (var sink = new ServerSocket(0, 1, loopback)) {
             var uri = PairCommand.migrationUri(loopback.getHostAddress(), sink.getLocalPort());

@@ -79,7 +79,8 @@ final class SumsFile implements AutoCloseable {
         head(question, sums.size(), 0, 0, false);
     }
 
-    private void head(long question, long diskSize, long done, long total, boolean isQueued) throws IOException {
+    private void head(long question, long diskSize, long done, long total, boolean isQueued)
+            throws IOException {
         write(
                 ByteBuffer.allocate(8 * Long.BYTES)
                         .putLong(question)
@@ -87,7 +88,9 @@ final class SumsFile implements AutoCloseable {
                         .putLong(LegSums.chunk(diskSize))
                         .putLong(done)
                         .putLong(total)
-                        .putLong(1).putLong(LegSums.activity() + queuedChecks).putLong(isQueued ? 1 : 0)
+                        .putLong(1)
+                        .putLong(LegSums.activity() + queuedChecks)
+                        .putLong(isQueued ? 1 : 0)
                         .flip(),
                 BLOCK);
     }
@@ -105,7 +108,14 @@ final class SumsFile implements AutoCloseable {
 
     /** What the primary has got of it. */
     record Answer(
-            long question, long diskSize, long chunk, long done, long total, boolean hasFastHash, long activity, boolean isQueued) {
+            long question,
+            long diskSize,
+            long chunk,
+            long done,
+            long total,
+            boolean hasFastHash,
+            long activity,
+            boolean isQueued) {
         static Answer in(byte[] file) throws IOException {
             if (file.length < SUMS) {
                 throw new IOException(
@@ -118,7 +128,9 @@ final class SumsFile implements AutoCloseable {
                     head.getLong(),
                     head.getLong(),
                     head.getLong(),
-                    head.getLong() == 1, head.getLong(), head.getLong() == 1);
+                    head.getLong() == 1,
+                    head.getLong(),
+                    head.getLong() == 1);
         }
 
         /** Fails when it is the answer to another question. */

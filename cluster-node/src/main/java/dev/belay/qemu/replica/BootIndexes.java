@@ -25,13 +25,20 @@ public final class BootIndexes {
      * the order to the firmware only at a reset, so this takes effect when the guest reboots.
      */
     public static void restoreAtNextReset(VmSpec spec, QmpClient qmp, Duration limit) {
-        once(spec).ifPresent(drive ->
-                Waiting.reply(qmp.execute("qom-set",
-                        QmpClient.arguments()
-                                .put("path", "/machine/peripheral/" + QemuCommand.CD_DRIVE + drive.index())
-                                .put("property", "bootindex")
-                                .put("value", regular(spec, drive)),
-                        limit)));
+        once(spec)
+                .ifPresent(drive ->
+                        Waiting.reply(
+                                qmp.execute(
+                                        "qom-set",
+                                        QmpClient.arguments()
+                                                .put(
+                                                        "path",
+                                                        "/machine/peripheral/"
+                                                                + QemuCommand.CD_DRIVE
+                                                                + drive.index())
+                                                .put("property", "bootindex")
+                                                .put("value", regular(spec, drive)),
+                                        limit)));
     }
 
     private static int regular(VmSpec spec, Slots.Device device) {
@@ -40,7 +47,8 @@ public final class BootIndexes {
 
     private static Optional<Slots.Device> once(VmSpec spec) {
         return Slots.cdroms(spec)
-                .filter(drive -> spec.boot().isEmpty() && spec.bootOnce().equals(Optional.of(drive.id())))
+                .filter(drive ->
+                        spec.boot().isEmpty() && spec.bootOnce().equals(Optional.of(drive.id())))
                 .findFirst();
     }
 }

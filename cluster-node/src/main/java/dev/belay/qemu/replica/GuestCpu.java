@@ -60,16 +60,23 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
     public GuestCpu withCapabilities(QemuSettings settings) {
         boolean isKvm = accelerator.equals("kvm");
         var flags = new ArrayList<>(identity.flags());
-        // Emulation ignores them. Only a clear refusal counts, because it keeps VMs off this server.
+        // Emulation ignores them. Only a clear refusal counts, because it keeps VMs off this
+        // server.
         if (!isKvm || !refusesHyperV(settings)) {
             flags.addAll(CpuFlags.HYPER_V);
         }
         // The probe asks for a lower rate, because KVM can imitate a higher one without scaling.
         // With a configured rate, QEMU rejects a guest that has another.
-        boolean scales = isKvm
-                && identity.tscKhz() > 0
-                && !settings.cpu().contains("tsc-freq")
-                && probe(settings.withAccel("kvm"), BASE_MODEL + ",tsc-frequency=" + identity.tscKhz() / 2 * 1000).ok();
+        boolean scales =
+                isKvm
+                        && identity.tscKhz() > 0
+                        && !settings.cpu().contains("tsc-freq")
+                        && probe(
+                                        settings.withAccel("kvm"),
+                                        BASE_MODEL
+                                                + ",tsc-frequency="
+                                                + identity.tscKhz() / 2 * 1000)
+                                .ok();
         return new GuestCpu(accelerator, identity.withCapabilities(flags, scales));
     }
 

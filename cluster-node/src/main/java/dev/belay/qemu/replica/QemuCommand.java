@@ -234,9 +234,10 @@ public final class QemuCommand {
                         .map(name -> GuestCpu.option(name, settings.cpu()) + ",enforce=on")
                         .orElse(settings.cpu());
         boolean isWindows = spec.system() == GuestSystem.WINDOWS;
-        var flags = spec.hardware().flags().stream()
-                .filter(flag -> isWindows || !CpuFlags.HYPER_V.contains(flag))
-                .toList();
+        var flags =
+                spec.hardware().flags().stream()
+                        .filter(flag -> isWindows || !CpuFlags.HYPER_V.contains(flag))
+                        .toList();
         var added = (isWindows ? GuestCpu.BASIC_HYPER_V : "") + GuestCpu.enable(flags);
         return (cpu.isBlank() && !added.isEmpty() ? GuestCpu.BASE_MODEL : cpu) + added;
     }
@@ -295,8 +296,8 @@ public final class QemuCommand {
                         "ide-cd,id=%s%d,bus=ahci0.%d%s%s"
                                 .formatted(
                                         CD_DRIVE,
- k,
- drive.slotIn(spec),
+                                        k,
+                                        drive.slotIn(spec),
                                         medium.map(node ->
                                                         ",drive=" + node.path("node-name").asText())
                                                 .orElse(""),

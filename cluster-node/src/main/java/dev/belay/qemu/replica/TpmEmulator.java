@@ -26,7 +26,8 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
      * runs no others, because it would upgrade their format for good.
      */
     public static List<String> command(QemuSettings settings, VmSpec spec, Path socket) {
-        boolean hasProfile = spec.adopted().isPresent() && Definition.of(spec).tpmProfile().isPresent();
+        boolean hasProfile =
+                spec.adopted().isPresent() && Definition.of(spec).tpmProfile().isPresent();
         return List.of(
                 (hasProfile ? QemuSettings.program("", "swtpm") : settings.swtpm()).toString(),
                 "socket",

@@ -26,12 +26,20 @@ class SnapshotRecorderTest {
         var create = new VmInput.Create(VmSpec.of(WEB, 64), false);
         assertThat(admin.request(WEB, create, Caller.ROOT.asks(create))).isCompleted();
         var recorder = new SnapshotRecorder(admin, admin, owners, FakeAdmin.ALPHA);
-        var _ = Waiting.reply(recorder.take(owners.of(WEB).orElseThrow(), "pre", () -> CompletableFuture.completedFuture(Source.<ByteString>never())));
+        var _ =
+                Waiting.reply(
+                        recorder.take(
+                                owners.of(WEB).orElseThrow(),
+                                "pre",
+                                () ->
+                                        CompletableFuture.completedFuture(
+                                                Source.<ByteString>never())));
 
         recorder.endAbandoned(true);
         assertThat(owners.pendingSnapshots()).hasSize(1);
 
         new SnapshotRecorder(admin, admin, owners, FakeAdmin.ALPHA).endAbandoned(false);
-        assertThat(owners.of(WEB).orElseThrow().snapshots().getFirst().error()).contains("alpha", "restarted");
+        assertThat(owners.of(WEB).orElseThrow().snapshots().getFirst().error())
+                .contains("alpha", "restarted");
     }
 }

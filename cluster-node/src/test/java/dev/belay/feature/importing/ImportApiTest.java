@@ -186,7 +186,9 @@ class ImportApiTest {
     }
 
     private String importing(Path path, String disk, String file) {
-        var more = ", \"networks\": [\"br0\"], \"disks\": [\"%s=%s\"]".formatted(disk, exports.directory().resolve(file));
+        var more =
+                ", \"networks\": [\"br0\"], \"disks\": [\"%s=%s\"]"
+                        .formatted(disk, exports.directory().resolve(file));
         return send("", path, more).raw().body();
     }
 
@@ -204,7 +206,8 @@ class ImportApiTest {
     @Test
     void aRenamedDescriptorThatNamesAnotherDisksDataIsRefused() throws IOException {
         var vmx = exports.write(Exports.Format.VMX);
-        shell("cp base.vmdk b.vmdk; printf 'sata0:0.present=true\\nsata0:0.fileName=b.vmdk' >>vm.vmx");
+        shell(
+                "cp base.vmdk b.vmdk; printf 'sata0:0.present=true\\nsata0:0.fileName=b.vmdk' >>vm.vmx");
 
         assertRefused(vmx, "both resolve to", "base-flat.vmdk");
     }
@@ -215,9 +218,10 @@ class ImportApiTest {
         "HYPER_V, ide0:0, Virtual Hard Disks/c.vhdx, c_1.avhdx",
         "LIBVIRT, vda, base.qcow2, top.qcow2"
     })
-    void theBaseOfASnapshotIsNotTakenForTheDisk(Exports.Format format, String disk, String base, String top)
-            throws IOException {
-        assertThat(importing(exports.write(format), disk, base)).contains(top + " would be left out");
+    void theBaseOfASnapshotIsNotTakenForTheDisk(
+            Exports.Format format, String disk, String base, String top) throws IOException {
+        assertThat(importing(exports.write(format), disk, base))
+                .contains(top + " would be left out");
         assertThat(staged()).isEmpty();
     }
 
@@ -226,12 +230,16 @@ class ImportApiTest {
         var vmx = exports.write(Exports.Format.VMX);
         shell("rm base-000001.vmdk");
 
-        assertThat(importing(vmx, "scsi0:0", "base.vmdk")).contains("\"done\":true", "snapshot 'base-000001.vmdk'");
+        assertThat(importing(vmx, "scsi0:0", "base.vmdk"))
+                .contains("\"done\":true", "snapshot 'base-000001.vmdk'");
     }
 
     @Test
     void aContainerIsNotTakenForARawDisk() throws IOException {
-        var xml = Files.write(exports.write(Exports.Format.LIBVIRT), exports.files("/dev/vg/a").libvirt());
+        var xml =
+                Files.write(
+                        exports.write(Exports.Format.LIBVIRT),
+                        exports.files("/dev/vg/a").libvirt());
         shell("cp base.qcow2 a; echo data | gzip >a.gz");
 
         assertRefused(xml, "a qcow2 image");
@@ -299,9 +307,11 @@ class ImportApiTest {
     @Test
     void aDiskOfAnotherSizeGetsAWarning() throws IOException {
         var ova =
-                repacked("rm vm.mf; $img create -f vmdk disk.vmdk 2M; sed -i 's/<File /&size=\"77\" /' vm.ovf; $pack *");
+                repacked(
+                        "rm vm.mf; $img create -f vmdk disk.vmdk 2M; sed -i 's/<File /&size=\"77\" /' vm.ovf; $pack *");
 
-        assertThat(importing(ova)).contains("\"done\":true", "2 MiB, but the description says 12 MiB", "says 77");
+        assertThat(importing(ova))
+                .contains("\"done\":true", "2 MiB, but the description says 12 MiB", "says 77");
     }
 
     @Test
@@ -317,7 +327,8 @@ class ImportApiTest {
     @Test
     void shortRunsOfZerosDoNotBecomeHoles() throws IOException {
         var conf = exports.write(Exports.Format.PROXMOX);
-        Files.writeString(conf.resolveSibling("vm-100-disk-0.raw"), ("x" + "\0".repeat(8191)).repeat(1536));
+        Files.writeString(
+                conf.resolveSibling("vm-100-disk-0.raw"), ("x" + "\0".repeat(8191)).repeat(1536));
         importing(conf);
 
         shell("test $($img map -f raw %s | wc -l) -lt 20".formatted(staged().getFirst()));
@@ -330,7 +341,8 @@ class ImportApiTest {
         try (var _ = staging.bulk().enter(BulkQueue.Urgency.RESYNC, 0, "resync a", _ -> {});
                 var _ = staging.bulk().enter(BulkQueue.Urgency.RESYNC, 0, "resync b", _ -> {})) {
             answer = CompletableFuture.supplyAsync(() -> importing(conf));
-            await().until(() -> node.get("/api/v1/tasks").raw().body().contains("resync a and resync b"));
+            await().until(() ->
+                    node.get("/api/v1/tasks").raw().body().contains("resync a and resync b"));
             assertThat(staged()).isEmpty();
         }
 
@@ -344,7 +356,9 @@ class ImportApiTest {
                 new HashMap<>(node.admin.obstacles) {
                     @Override
                     public List<String> get(Object server) {
-                        return lateAnswers.getAndDecrement() > 0 ? List.of("no response within 3 s") : List.of();
+                        return lateAnswers.getAndDecrement() > 0
+                                ? List.of("no response within 3 s")
+                                : List.of();
                     }
                 };
         // Only the copy asks for the free space.

@@ -152,7 +152,9 @@ class HardwareApiTest {
         var vm = create(", cpu: \"EPYC,+pdpe1gb,+ibpb\"");
 
         assertThat(vm.path("cpu").asText()).isEqualTo("EPYC");
-        assertThat(send("PUT", WEB, "").body().path("cpuFlags")).map(JsonNode::asText).containsExactly("ibpb", "pdpe1gb");
+        assertThat(send("PUT", WEB, "").body().path("cpuFlags"))
+                .map(JsonNode::asText)
+                .containsExactly("ibpb", "pdpe1gb");
         assertThat(send("PUT", WEB, ", cpuFlags: none").body().has("cpuFlags")).isFalse();
     }
 
@@ -163,14 +165,23 @@ class HardwareApiTest {
 
         var changed = send("PUT", WEB, file).body();
 
-        assertThat(changed.at("/nics/0/mac").asText()).isEqualTo(mac).isEqualTo(Addresses.mac(new VmName("web"), 1));
+        assertThat(changed.at("/nics/0/mac").asText())
+                .isEqualTo(mac)
+                .isEqualTo(Addresses.mac(new VmName("web"), 1));
         assertThat(changed.at("/nics/0/slot").asInt()).isEqualTo(1);
         assertThat(send("POST", "/api/v1/vms?ifMissing=true", file).status()).isEqualTo(200);
-        assertThat(node.send("PUT", WEB, "application/json", changed.toString()).body().path("nics")).isEqualTo(changed.path("nics"));
+        assertThat(
+                        node.send("PUT", WEB, "application/json", changed.toString())
+                                .body()
+                                .path("nics"))
+                .isEqualTo(changed.path("nics"));
 
         var clone = SpecFields.of(node.admin.vms().getFirst().vm().spec());
         BackupDirectory.rename(clone, "clone", false);
-        var nic = node.send("POST", "/api/v1/vms", "application/json", clone.toString()).body().at("/nics/0");
+        var nic =
+                node.send("POST", "/api/v1/vms", "application/json", clone.toString())
+                        .body()
+                        .at("/nics/0");
         assertThat(nic.path("slot").asInt()).isEqualTo(1);
         assertThat(nic.path("mac").asText()).hasSize(17).isNotEqualTo(mac);
     }
@@ -179,15 +190,20 @@ class HardwareApiTest {
     void theBootOrderCanBeEditedAndAOneTimeBootIsForgottenAfterTheStart() {
         create(", cdroms: [{name: rescue, image: /srv/rescue.iso}, {name: empty}]");
 
-        assertThat(node.send("PATCH", WEB, "application/yaml", "bootOrder: [empty]").body().path("bootOrder"))
-                .map(JsonNode::asText).containsExactly("empty", "root");
+        assertThat(
+                        node.send("PATCH", WEB, "application/yaml", "bootOrder: [empty]")
+                                .body()
+                                .path("bootOrder"))
+                .map(JsonNode::asText)
+                .containsExactly("empty", "root");
         var before = node.admin.vms().getFirst().vm().spec();
         assertThat(startFrom("empty").raw().body()).contains("with an ISO: rescue");
         assertThat(startFrom("rescue").status()).isEqualTo(202);
 
         assertThat(node.admin.vms().getFirst().vm().spec()).isEqualTo(before);
         assertThat(startFrom("rescue").raw().body()).contains("must be stopped");
-        assertThat(node.send("PATCH", WEB, "application/yaml", "bootOrder: [root]").raw().body()).contains("stopped to change its boot order");
+        assertThat(node.send("PATCH", WEB, "application/yaml", "bootOrder: [root]").raw().body())
+                .contains("stopped to change its boot order");
     }
 
     @Test
@@ -196,7 +212,8 @@ class HardwareApiTest {
         node.admin.isUpdating = true;
         create(", nics: [{bridge: br0}]");
 
-        assertThat(send("PUT", WEB, ", nics: [{bridge: br0}, {bridge: br1}]").status()).isEqualTo(202);
+        assertThat(send("PUT", WEB, ", nics: [{bridge: br0}, {bridge: br1}]").status())
+                .isEqualTo(202);
         var refused = send("PUT", WEB, ", nics: [{bridge: br1}]");
 
         assertThat(refused.status()).isEqualTo(409);

@@ -176,11 +176,15 @@ class DamagedFilesTest {
 
     @Test
     void aCopyThatStallsIsAborted() {
-        assertThatThrownBy(() -> monitor().supervise(Duration.ZERO, () -> {
-                    while (!Thread.interrupted()) {
-                        LockSupport.park();
-                    }
-                }))
+        assertThatThrownBy(() ->
+                        monitor()
+                                .supervise(
+                                        Duration.ZERO,
+                                        () -> {
+                                            while (!Thread.interrupted()) {
+                                                LockSupport.park();
+                                            }
+                                        }))
                 .hasMessageContaining("no progress");
     }
 

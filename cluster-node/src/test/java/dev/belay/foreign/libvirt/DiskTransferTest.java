@@ -31,16 +31,27 @@ class DiskTransferTest {
         var staging = new Staging(settings, queue, _ -> Long.MAX_VALUE);
         var spec =
                 VmSpec.of(new VmName("web"), 64)
-                        .withDisks(List.of(new DiskSpec("vda", DiskKind.MIRRORED, Optional.of("/web.raw"), "raw", 8 << 20)));
+                        .withDisks(
+                                List.of(
+                                        new DiskSpec(
+                                                "vda",
+                                                DiskKind.MIRRORED,
+                                                Optional.of("/web.raw"),
+                                                "raw",
+                                                8 << 20)));
         var copies = directory.resolve("copies");
         var progress =
                 new ProgressJob(
                         "adopt",
-                        started -> new DiskTransfer(new Job(null, null, null, null, staging, started)).copyIn(spec, copies));
+                        started ->
+                                new DiskTransfer(new Job(null, null, null, null, staging, started))
+                                        .copyIn(spec, copies));
 
         try (var _ = queue.enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
                 var _ = queue.enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {})) {
-            assertThat(progress.read()).asString(StandardCharsets.UTF_8).contains("waitingFor", "resyncs");
+            assertThat(progress.read())
+                    .asString(StandardCharsets.UTF_8)
+                    .contains("waitingFor", "resyncs");
             assertThat(copies).doesNotExist();
         }
 

@@ -62,6 +62,7 @@ class EarlierDisksTest {
 
     @Test
     void aDefinitionThatLacksOneOfTheDisksIsRefused() {
-        assertThatThrownBy(() -> earlier.requireAllIn(withFiles("/root", "/other"))).hasMessageContaining("removed.xml");
+        assertThatThrownBy(() -> earlier.requireAllIn(withFiles("/root", "/other")))
+                .hasMessageContaining("removed.xml");
     }
 }

@@ -68,14 +68,32 @@ class RealBackupCopyTest {
             file.setLength(size);
         }
         var target = Files.createDirectories(dir.resolve("bäck, up: s"));
-        var order = new BackupOrder(target.resolve("web-" + backups++).toString(), TestBackups.SPEC, 0, Set.of());
-        var writer = new BackupWriter("web", order, Optional.of(TestBackups.history("a", "1", "manual")));
+        var order =
+                new BackupOrder(
+                        target.resolve("web-" + backups++).toString(),
+                        TestBackups.SPEC,
+                        0,
+                        Set.of());
+        var writer =
+                new BackupWriter(
+                        "web", order, Optional.of(TestBackups.history("a", "1", "manual")));
         writer.assignSequence();
-        new BackupCopy(settings, writer, new StepNews(), () -> {}).run(Map.of("root", RawDisk.file(disk)));
+        new BackupCopy(settings, writer, new StepNews(), () -> {})
+                .run(Map.of("root", RawDisk.file(disk)));
         writer.complete(0, _ -> {});
-        var compared = LongTool.of(List.of(settings.img().toString(), "compare", "-f", "raw", disk.toString(), writer.path() + "/root.qcow2")).run();
+        var compared =
+                LongTool.of(
+                                List.of(
+                                        settings.img().toString(),
+                                        "compare",
+                                        "-f",
+                                        "raw",
+                                        disk.toString(),
+                                        writer.path() + "/root.qcow2"))
+                        .run();
         assertThat(compared.output()).isEqualTo("Images are identical.\n");
-        assertThat(writer.path().toFile().list()).containsOnly("root.qcow2", "vm.json", "backup.json");
+        assertThat(writer.path().toFile().list())
+                .containsOnly("root.qcow2", "vm.json", "backup.json");
         return new BackupDirectory(writer.path());
     }
 
@@ -87,7 +105,8 @@ class RealBackupCopyTest {
             put(0, 512);
             put(size - 512, 512);
             put(random.nextLong(size), random.nextInt(1, 3_000_000));
-            assertThat(backUp(size).manifest().orElseThrow().parent().isPresent()).isEqualTo(round > 0);
+            assertThat(backUp(size).manifest().orElseThrow().parent().isPresent())
+                    .isEqualTo(round > 0);
         }
     }
 
@@ -105,14 +124,29 @@ class RealBackupCopyTest {
     @Test
     void aBackupWaitsInTheQueueAndThenReportsBytes() throws IOException {
         var queue = new BulkQueue();
-        var running = Stream.generate(() -> queue.enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {})).limit(2).toList();
+        var running =
+                Stream.generate(() -> queue.enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {}))
+                        .limit(2)
+                        .toList();
         var disk = Files.writeString(dir.resolve("root.raw"), "x".repeat(8192));
-        var job = new BackupJob(
-                new BackupOrder(dir.resolve("web-1").toString(), TestBackups.SPEC, 0, Set.of()),
-                new BackupJob.Offline(new ServerName("alpha"), VmSpec.of(new VmName("web"), 64), Past.RAN),
-                Optional.empty());
+        var job =
+                new BackupJob(
+                        new BackupOrder(
+                                dir.resolve("web-1").toString(), TestBackups.SPEC, 0, Set.of()),
+                        new BackupJob.Offline(
+                                new ServerName("alpha"),
+                                VmSpec.of(new VmName("web"), 64),
+                                Past.RAN),
+                        Optional.empty());
         var source = new OfflineSource(Map.of("root", disk), 0, () -> {});
-        try (var backup = Backup.begin(QemuLab.settings(dir, "copy", "BELAY_QEMU"), job, () -> source, queue, RemovalGuard.NONE, () -> {})) {
+        try (var backup =
+                Backup.begin(
+                        QemuLab.settings(dir, "copy", "BELAY_QEMU"),
+                        job,
+                        () -> source,
+                        queue,
+                        RemovalGuard.NONE,
+                        () -> {})) {
             assertThat(backup.read()).asString().contains("waitingFor", "resyncs");
             running.forEach(BulkQueue.Slot::close);
             var lines = new ByteArrayOutputStream();

@@ -1,12 +1,11 @@
 package dev.belay.qemu.disk;
 
-import java.nio.ByteBuffer;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.qemu.disk.LegSums.Range;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
@@ -49,7 +48,8 @@ class LegSumsTest {
     }
 
     private static List<Range> differing(Path one, Path other) throws IOException {
-        try (var first = sums(one); var second = sums(other)) {
+        try (var first = sums(one);
+                var second = sums(other)) {
             var ranges = first.differing(source(second)).ranges(MOST);
             assertThat(second.differing(source(first)).ranges()).containsExactlyElementsOf(ranges);
             return ranges;
@@ -121,7 +121,8 @@ class LegSumsTest {
         var empty = sums(leg("other", SIZE));
 
         assertThat(sums.differing(source(empty)).ranges(4)).hasSize(4);
-        assertThat(sums.differing(source(empty)).ranges(3)).containsExactly(new Range(0, 7 * CHUNK));
+        assertThat(sums.differing(source(empty)).ranges(3))
+                .containsExactly(new Range(0, 7 * CHUNK));
     }
 
     @Test
@@ -131,7 +132,8 @@ class LegSumsTest {
         var one = leg("one", size);
         write(one, size - 1, (byte) 1);
 
-        assertThat(differing(one, leg("other", size))).containsExactly(new Range(size - chunk, chunk));
+        assertThat(differing(one, leg("other", size)))
+                .containsExactly(new Range(size - chunk, chunk));
     }
 
     @Test

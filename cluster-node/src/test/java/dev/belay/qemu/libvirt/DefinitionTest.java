@@ -141,12 +141,17 @@ class DefinitionTest {
 
     @ParameterizedTest
     @CsvSource({"default-v1, false", "null, true", "'', true"})
-    void onlyATpmWithAProfileUsesTheServersEmulator(String profile, boolean isBundled, @TempDir Path directory) {
+    void onlyATpmWithAProfileUsesTheServersEmulator(
+            String profile, boolean isBundled, @TempDir Path directory) {
         var bundled = directory.resolve("swtpm");
         TestProgram.write(bundled, "#!/bin/sh\n");
-        var tpm = "<tpm><backend type='emulator'><profile name='%s'/></backend></tpm>".formatted(profile);
+        var tpm =
+                "<tpm><backend type='emulator'><profile name='%s'/></backend></tpm>"
+                        .formatted(profile);
 
-        var command = TpmEmulator.command(TestSettings.in(directory).build(), spec(XML.formatted(tpm)), directory);
+        var command =
+                TpmEmulator.command(
+                        TestSettings.in(directory).build(), spec(XML.formatted(tpm)), directory);
 
         assertThat(command.contains(bundled.toString())).isEqualTo(isBundled);
     }

@@ -1,7 +1,6 @@
 package dev.belay.qemu.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import dev.belay.os.Tool;
 import dev.belay.os.Waiting;

@@ -56,12 +56,16 @@ class ResumeGuardTest {
         // QEMU 7.2 refuses this, and later versions save it.
         target.tried("cont", QmpClient.arguments(), LIMIT);
         await().atMost(LIMIT)
-                .untilAsserted(() -> assertThat(dir.resolve("qmp1.log")).content().containsPattern("(?s)\\bcont\\b.*\\bstop\\b"));
+                .untilAsserted(() ->
+                        assertThat(dir.resolve("qmp1.log"))
+                                .content()
+                                .containsPattern("(?s)\\bcont\\b.*\\bstop\\b"));
         migrate(source, uri);
         await().atMost(LIMIT).until(() -> source.status().equals("postmigrate"));
 
         for (var side : List.of(source, target, source, target)) {
-            assertThatThrownBy(() -> side.run("cont")).hasMessageContaining("page cache still in use");
+            assertThatThrownBy(() -> side.run("cont"))
+                    .hasMessageContaining("page cache still in use");
             assertThat(side.status()).isNotEqualTo("running");
         }
         new ResumeGuard(source).removeFromSource();
@@ -77,7 +81,8 @@ class ResumeGuardTest {
         try (var target = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             migrate(source, "tcp:127.0.0.1:" + target.getLocalPort());
             try (var connection = target.accept();
-                    var stream = new Scanner(connection.getInputStream(), StandardCharsets.ISO_8859_1)) {
+                    var stream =
+                            new Scanner(connection.getInputStream(), StandardCharsets.ISO_8859_1)) {
                 connection.setSoTimeout((int) LIMIT.toMillis());
                 // The stream ends with a description of the devices.
                 assertThat(stream.findWithinHorizon("page_size", 0)).isNotNull();
@@ -121,7 +126,8 @@ class ResumeGuardTest {
         command.addAll(List.of("-machine", "none", "-m", "4", "-nodefaults", "-display", "none"));
         command.addAll(List.of("-qmp", "unix:" + socket + ",server=on,wait=off"));
         command.addAll(List.of(options));
-        processes.add(new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start());
+        processes.add(
+                new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start());
         var listener =
                 new QmpListener() {
                     @Override
@@ -130,9 +136,16 @@ class ResumeGuardTest {
                     @Override
                     public void onClose(String why) {}
                 };
-        var client = Waiting.reply(QmpClient.connect(socket, LIMIT, listener, QmpTap.into(Path.of(socket + ".log"))));
+        var client =
+                Waiting.reply(
+                        QmpClient.connect(
+                                socket, LIMIT, listener, QmpTap.into(Path.of(socket + ".log"))));
         return new PairQmp(
-                new RunRight(new VmName("web"), new Epoch(1), new ServerName("alpha"), new Incarnation(1)),
+                new RunRight(
+                        new VmName("web"),
+                        new Epoch(1),
+                        new ServerName("alpha"),
+                        new Incarnation(1)),
                 () -> client);
     }
 }

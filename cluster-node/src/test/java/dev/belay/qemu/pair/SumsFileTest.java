@@ -1,6 +1,5 @@
 package dev.belay.qemu.pair;
 
-import java.nio.ByteBuffer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -8,6 +7,7 @@ import dev.belay.qemu.disk.LegSums;
 import dev.belay.qemu.pair.SumsFile.Answer;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.BeforeEach;
@@ -60,7 +60,8 @@ class SumsFileTest {
 
             file.answer(68, sums);
             Answer.in(read()).require(68, SIZE);
-            assertThat(ByteBuffer.wrap(read(), SumsFile.SUMS, LegSums.length(SIZE))).isEqualTo(sums.bytes());
+            assertThat(ByteBuffer.wrap(read(), SumsFile.SUMS, LegSums.length(SIZE)))
+                    .isEqualTo(sums.bytes());
         }
     }
 

@@ -356,7 +356,12 @@ public final class DecisionTypes implements KryoTypes {
         registry.part(831, DiskJob.Kind.class);
         registry.persisted(832, "vm.DiskJobBegan/1", VmEvent.DiskJobBegan.class);
         registry.persisted(833, "vm.DiskJobEnded/1", VmEvent.DiskJobEnded.class);
-        registry.since(4, DiskJob.class, DiskJob.Kind.class, VmEvent.DiskJobBegan.class, VmEvent.DiskJobEnded.class);
+        registry.since(
+                4,
+                DiskJob.class,
+                DiskJob.Kind.class,
+                VmEvent.DiskJobBegan.class,
+                VmEvent.DiskJobEnded.class);
         registry.persisted(262, "vm.PlacementTried/1", VmEvent.PlacementTried.class);
         registry.persisted(263, "vm.NoServerFound/1", VmEvent.NoServerFound.class);
         registry.persisted(264, "vm.RightGranted/1", VmEvent.RightGranted.class);
@@ -525,7 +530,8 @@ public final class DecisionTypes implements KryoTypes {
         registry.part(834, VmInput.HoldDisks.class);
         registry.part(835, VmInput.DiskJobOver.class);
         registry.part(836, VmAction.CheckDiskJob.class);
-        registry.since(4, VmInput.HoldDisks.class, VmInput.DiskJobOver.class, VmAction.CheckDiskJob.class);
+        registry.since(
+                4, VmInput.HoldDisks.class, VmInput.DiskJobOver.class, VmAction.CheckDiskJob.class);
         registry.part(476, VmInput.DisksGrown.class);
         registry.part(477, VmAction.GrowDisks.class);
         registry.since(

@@ -26,8 +26,8 @@ import dev.belay.server.ServerNode;
 import dev.belay.vm.VmEntity;
 
 /**
- * What the actors of different nodes say to each other: ids 500 to 799 and 850 to 999. Ids 503, 504, 539, 574, 600
- * and 610 are retired, and are not given again.
+ * What the actors of different nodes say to each other: ids 500 to 799 and 850 to 999. Ids 503,
+ * 504, 539, 574, 600 and 610 are retired, and are not given again.
  */
 public final class MessageTypes implements KryoTypes {
     @Override
@@ -103,7 +103,10 @@ public final class MessageTypes implements KryoTypes {
         registry.message(633, "node.TransfersListed", ServerDesk.TransfersListed.class);
         registry.part(634, Transfer.class);
         registry.since(
-                4, ServerDesk.ListTransfers.class, ServerDesk.TransfersListed.class, Transfer.class);
+                4,
+                ServerDesk.ListTransfers.class,
+                ServerDesk.TransfersListed.class,
+                Transfer.class);
         registry.message(565, "node.OpenGuest", ServerDesk.OpenGuest.class);
         registry.message(566, "node.GuestOpened", ServerDesk.GuestOpened.class);
         registry.part(567, GuestDoor.class);

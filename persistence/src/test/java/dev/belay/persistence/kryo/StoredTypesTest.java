@@ -463,38 +463,47 @@ class StoredTypesTest {
         var snapshot = new SnapshotRecord("1", "id", "pre", AT, ALPHA, "", "");
         var lock = new BackupLocks.BackupLocked(AT, "1", "/backup/web-1", true);
         var samples = new HashMap<String, Object>();
-        samples.put("cluster.SnapshotStarted/1", new BackupPlanEvent.SnapshotStarted(AT, vm, snapshot));
-        samples.put("cluster.SnapshotSaved/1", new BackupPlanEvent.SnapshotSaved(AT, vm, snapshot.savedIn(ALPHA, "/backup/web-1")));
-        samples.put("cluster.SnapshotFailed/1", new BackupPlanEvent.SnapshotFailed(AT, vm, snapshot.failedWith("full")));
-        samples.put("cluster.BackupRemoved/1", new BackupPlanEvent.BackupRemoved(AT, vm, "id", "pre", "/backup/web-1"));
+        samples.put(
+                "cluster.SnapshotStarted/1", new BackupPlanEvent.SnapshotStarted(AT, vm, snapshot));
+        samples.put(
+                "cluster.SnapshotSaved/1",
+                new BackupPlanEvent.SnapshotSaved(
+                        AT, vm, snapshot.savedIn(ALPHA, "/backup/web-1")));
+        samples.put(
+                "cluster.SnapshotFailed/1",
+                new BackupPlanEvent.SnapshotFailed(AT, vm, snapshot.failedWith("full")));
+        samples.put(
+                "cluster.BackupRemoved/1",
+                new BackupPlanEvent.BackupRemoved(AT, vm, "id", "pre", "/backup/web-1"));
         samples.put("cluster.BackupLocked/1", lock);
         samples.put("cluster.BackupUnlocked/1", new BackupLocks.BackupUnlocked(AT, "1"));
         samples.put("cluster.state.BackupLocks/1", new BackupLocks(List.of(lock)));
-        samples.putAll(Map.of(
-                "cluster.BackupsPlanned/1",
-                new BackupPlanEvent.BackupsPlanned(AT, vm, Optional.of(daily)),
-                "cluster.BackupStored/1",
-                new BackupPlanEvent.BackupStored(
-                        AT,
-                        vm,
-                        new StoredBackup(
-                                new ServerName("alpha"),
-                                "/backup/web-20261101-120000",
-                                "/backup",
-                                "nfs4 nas:/backup",
-                                List.of("web-20261031-120000"))),
-                "cluster.BackupTried/1",
-                new BackupPlanEvent.BackupTried(AT, vm, saved),
-                "cluster.state.BackupPlans/1",
-                new BackupPlans(
-                        List.of(
-                                new BackupPlan(
-                                        vm,
-                                        daily,
-                                        AT,
-                                        Optional.of(saved),
-                                        Optional.of(failed),
-                                        2)))));
+        samples.putAll(
+                Map.of(
+                        "cluster.BackupsPlanned/1",
+                        new BackupPlanEvent.BackupsPlanned(AT, vm, Optional.of(daily)),
+                        "cluster.BackupStored/1",
+                        new BackupPlanEvent.BackupStored(
+                                AT,
+                                vm,
+                                new StoredBackup(
+                                        new ServerName("alpha"),
+                                        "/backup/web-20261101-120000",
+                                        "/backup",
+                                        "nfs4 nas:/backup",
+                                        List.of("web-20261031-120000"))),
+                        "cluster.BackupTried/1",
+                        new BackupPlanEvent.BackupTried(AT, vm, saved),
+                        "cluster.state.BackupPlans/1",
+                        new BackupPlans(
+                                List.of(
+                                        new BackupPlan(
+                                                vm,
+                                                daily,
+                                                AT,
+                                                Optional.of(saved),
+                                                Optional.of(failed),
+                                                2)))));
         return samples;
     }
 
@@ -566,8 +575,13 @@ class StoredTypesTest {
                 Map.entry("vm.RevertRequested/1", new VmEvent.RevertRequested(AT, SPEC, true)),
                 Map.entry("vm.VmReverted/1", new VmEvent.VmReverted(AT)),
                 Map.entry("vm.DiskGrowthBegan/1", new VmEvent.DiskGrowthBegan(AT)),
-                Map.entry("vm.DiskJobBegan/1", new VmEvent.DiskJobBegan(AT, new DiskJob(DiskJob.Kind.BACKUP, RIGHT, AT))),
-                Map.entry("vm.DiskJobEnded/1", new VmEvent.DiskJobEnded(AT, new DiskJob(DiskJob.Kind.SNAPSHOT, RIGHT, AT))),
+                Map.entry(
+                        "vm.DiskJobBegan/1",
+                        new VmEvent.DiskJobBegan(AT, new DiskJob(DiskJob.Kind.BACKUP, RIGHT, AT))),
+                Map.entry(
+                        "vm.DiskJobEnded/1",
+                        new VmEvent.DiskJobEnded(
+                                AT, new DiskJob(DiskJob.Kind.SNAPSHOT, RIGHT, AT))),
                 Map.entry("vm.DiskGrowthEnded/1", new VmEvent.DiskGrowthEnded(AT)),
                 Map.entry("vm.MoveAsked/1", new VmEvent.MoveAsked(AT, Optional.of(ALPHA))),
                 Map.entry("vm.PlacementTried/1", new VmEvent.PlacementTried(AT, ALPHA, REFUSALS)),

@@ -22,38 +22,53 @@ public final class CommonCpuFlags {
     /** Takes what each eligible server has reported, if anything. */
     public CommonCpuFlags(VmSpec spec, List<Optional<Qemu>> servers) {
         this.spec = spec;
-        this.known = servers.stream().flatMap(Optional::stream).map(qemu -> CpuIdentity.parse(qemu.cpu())).toList();
+        this.known =
+                servers.stream()
+                        .flatMap(Optional::stream)
+                        .map(qemu -> CpuIdentity.parse(qemu.cpu()))
+                        .toList();
         this.areAllKnown = known.size() == servers.size();
     }
 
     /** An unknown server may lack any mitigation, but enlightenments depend only on its kernel. */
     public List<String> automatic() {
-        var enlightenments = CpuFlags.HYPER_V.stream()
-                .filter(_ -> spec.system() == GuestSystem.WINDOWS)
-                .filter(flag -> spec.level() != Level.SYSTEM || !NOT_FOR_LOCKSTEP.contains(flag))
-                .filter(this::isEverywhere);
+        var enlightenments =
+                CpuFlags.HYPER_V.stream()
+                        .filter(_ -> spec.system() == GuestSystem.WINDOWS)
+                        .filter(flag ->
+                                spec.level() != Level.SYSTEM || !NOT_FOR_LOCKSTEP.contains(flag))
+                        .filter(this::isEverywhere);
         return Stream.concat(mitigations().filter(_ -> areAllKnown), enlightenments).toList();
     }
 
     /** Returns the VM's flags that some server has, so that a backup restores on other hardware. */
     public List<String> restorable() {
         return spec.hardware().flags().stream()
-                .filter(flag -> known.isEmpty() || known.stream().anyMatch(cpu -> cpu.flags().contains(flag)))
+                .filter(flag ->
+                        known.isEmpty()
+                                || known.stream().anyMatch(cpu -> cpu.flags().contains(flag)))
                 .toList();
     }
 
     public Optional<String> warning() {
-        return !areAllKnown && mitigations().findAny().isPresent() && mitigations().noneMatch(spec.hardware().flags()::contains)
-                ? Optional.of("The VM has no CPU flags for Spectre mitigations, and Belay cannot choose them while a server is down. When all servers are up, set cpuFlags: none and then cpuFlags: auto.")
+        return !areAllKnown
+                        && mitigations().findAny().isPresent()
+                        && mitigations().noneMatch(spec.hardware().flags()::contains)
+                ? Optional.of(
+                        "The VM has no CPU flags for Spectre mitigations, and Belay cannot choose them while a server is down. When all servers are up, set cpuFlags: none and then cpuFlags: auto.")
                 : Optional.empty();
     }
 
     /** The host's CPU has them already, and a server's configured model takes precedence. */
     private Stream<String> mitigations() {
         return CpuFlags.ALL.stream()
-                .filter(_ -> spec.hardware().cpu().filter(cpu -> !cpu.matches("host|max")).isPresent())
+                .filter(_ ->
+                        spec.hardware().cpu().filter(cpu -> !cpu.matches("host|max")).isPresent())
                 .filter(this::isEverywhere)
-                .filter(flag -> known.stream().allMatch(cpu -> CpuFlags.mitigations(cpu.vendor()).contains(flag)));
+                .filter(flag ->
+                        known.stream()
+                                .allMatch(
+                                        cpu -> CpuFlags.mitigations(cpu.vendor()).contains(flag)));
     }
 
     private boolean isEverywhere(String flag) {

@@ -23,7 +23,10 @@ public final class DiskHolds {
             return false;
         }
         var vm = present.vm();
-        boolean isUnhealthy = Rights.right(state).flatMap(right -> view.sick(right.server(), vm.spec())).isPresent();
+        boolean isUnhealthy =
+                Rights.right(state)
+                        .flatMap(right -> view.sick(right.server(), vm.spec()))
+                        .isPresent();
         boolean isKilled = vm.deleting() || vm.wish().revert().isPresent();
         return vm.lender().isEmpty() && !isKilled && !(isUnhealthy && vm.isWanted());
     }
@@ -33,7 +36,8 @@ public final class DiskHolds {
         if (!isHeld(state, view)) {
             return Optional.empty();
         }
-        boolean isEvacuated = Rights.right(state).filter(right -> view.isEmptied(right.server())).isPresent();
+        boolean isEvacuated =
+                Rights.right(state).filter(right -> view.isEmptied(right.server())).isPresent();
         return isEvacuated || plannedChange(state, view).isPresent()
                 ? Optional.of(titles(state.vm()))
                 : Optional.empty();
@@ -41,14 +45,18 @@ public final class DiskHolds {
 
     /** Names all jobs of the VM. */
     public static String titles(Vm vm) {
-        return vm.jobs().stream().map(DiskJob::title).distinct().collect(Collectors.joining(" and "));
+        return vm.jobs().stream()
+                .map(DiskJob::title)
+                .distinct()
+                .collect(Collectors.joining(" and "));
     }
 
     /** Explains why no job may begin now. */
     public static Optional<String> refusal(VmState.Present state, ClusterView view) {
-        return plannedChange(state, view).map(change ->
-                "The %s of VM '%s' is pending or in progress; try again when it has finished"
-                        .formatted(change, state.vm().spec().name()));
+        return plannedChange(state, view)
+                .map(change ->
+                        "The %s of VM '%s' is pending or in progress; try again when it has finished"
+                                .formatted(change, state.vm().spec().name()));
     }
 
     /** Names the planned change that is requested or under way. */
@@ -85,7 +93,9 @@ public final class DiskHolds {
     private static boolean isChangingLevel(VmState.Present state, ClusterView view) {
         var vm = state.vm();
         return state instanceof VmState.Running s
-                ? vm.wantsPair() && vm.mirror().isPresent() && PairFit.mayTake(vm, PairPurpose.LOCKSTEP, s.right(), view)
+                ? vm.wantsPair()
+                        && vm.mirror().isPresent()
+                        && PairFit.mayTake(vm, PairPurpose.LOCKSTEP, s.right(), view)
                 : state instanceof VmState.Lockstep && !vm.wantsPair();
     }
 }

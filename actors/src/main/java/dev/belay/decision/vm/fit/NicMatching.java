@@ -36,7 +36,8 @@ final class NicMatching {
         var matching = new NicMatching(wanted, existing);
         matching.match((k, old) -> wanted.get(k).mac().equals(existing.get(old).mac()));
         matching.match((k, old) ->
-                wish.slots().getOrDefault(Slots.nic(wish, k).key(), -1) == Slots.nic(now, old).slotIn(now));
+                wish.slots().getOrDefault(Slots.nic(wish, k).key(), -1)
+                        == Slots.nic(now, old).slotIn(now));
         // A NIC with a new MAC address is more likely to be new itself, so it goes last.
         matching.matchByTraits(nic -> nic.mac().isEmpty());
         matching.matchByTraits(_ -> true);
@@ -46,8 +47,11 @@ final class NicMatching {
 
     private void matchByTraits(Predicate<NicSpec> included) {
         for (var trait : TRAITS) {
-            BiPredicate<Integer, Integer> alike = (k, old) ->
-                    included.test(wanted.get(k)) && trait.apply(wanted.get(k)).equals(trait.apply(existing.get(old)));
+            BiPredicate<Integer, Integer> alike =
+                    (k, old) ->
+                            included.test(wanted.get(k))
+                                    && trait.apply(wanted.get(k))
+                                            .equals(trait.apply(existing.get(old)));
             // Positions mean nothing once an entry was added or removed.
             if (wanted.size() == existing.size()) {
                 match(alike.and(Integer::equals));

@@ -275,7 +275,9 @@ public final class PairFit {
                 .cpu()
                 .map(cpu -> there.differenceFrom(here, first.name(), cpu))
                 .orElseGet(() -> there.differenceFrom(here, first.name()))
-                .or(() -> there.lackingFlags(spec.hardware().flags()).map("lacks the VM's CPU flags "::concat));
+                .or(() ->
+                        there.lackingFlags(spec.hardware().flags())
+                                .map("lacks the VM's CPU flags "::concat));
     }
 
     /**
@@ -283,7 +285,11 @@ public final class PairFit {
      * reach a server from which it could continue to one that cannot scale.
      */
     static Optional<Refusal> unsafeScaling(
-            VmSpec spec, PairPurpose purpose, Collection<ServerView> servers, ServerView source, ServerView target) {
+            VmSpec spec,
+            PairPurpose purpose,
+            Collection<ServerView> servers,
+            ServerView source,
+            ServerView target) {
         if (purpose != PairPurpose.MIGRATION || spec.adopted().isPresent()) {
             return Optional.empty();
         }
@@ -293,9 +299,12 @@ public final class PairFit {
                 .filter(server -> spec.placement().allows(server.name()))
                 .filter(server -> !cpu(server).scalesTsc() && cpu(server).hasRateOf(there))
                 .findFirst()
-                .map(server -> new Refusal(target.name(),
-                        "has another CPU clock rate (TSC), which %1$s shares but cannot scale, so a later move there would upset the guest's clock (exclude %1$s with placement.only)".formatted(server.name()),
-                        false));
+                .map(server ->
+                        new Refusal(
+                                target.name(),
+                                "has another CPU clock rate (TSC), which %1$s shares but cannot scale, so a later move there would upset the guest's clock (exclude %1$s with placement.only)"
+                                        .formatted(server.name()),
+                                false));
     }
 
     private static CpuIdentity cpu(ServerView server) {

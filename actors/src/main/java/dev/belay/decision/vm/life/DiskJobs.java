@@ -41,6 +41,8 @@ final class DiskJobs {
     /** Whether a stop was accepted but not begun. Lockstep resumes such a stop by itself. */
     static boolean isStopDeferred(VmState.Present state) {
         return !state.vm().isWanted()
-                && (state instanceof VmState.Running || state instanceof VmState.Pairing || state instanceof VmState.Copying);
+                && (state instanceof VmState.Running
+                        || state instanceof VmState.Pairing
+                        || state instanceof VmState.Copying);
     }
 }

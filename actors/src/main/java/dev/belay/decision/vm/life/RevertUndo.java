@@ -14,15 +14,20 @@ import java.util.Optional;
 final class RevertUndo {
     private RevertUndo() {}
 
-    static Decision<VmEvent, VmAction> decide(VmState.Present state, VmSteps steps, VmInput.UndoRevert undo) {
+    static Decision<VmEvent, VmAction> decide(
+            VmState.Present state, VmSteps steps, VmInput.UndoRevert undo) {
         var vm = state.vm();
         var name = vm.spec().name();
         if (!(state instanceof VmState.Stopped)) {
-            return conflict("VM '%1$s' must be stopped first: belay vm stop %1$s --wait".formatted(name));
-        }
-        if (vm.deleting() || !vm.spec().equals(undo.from()) || !vm.past().kept().contains(undo.disks())) {
             return conflict(
-                    "VM '%s' was just changed or deleted by someone else. Review it and try again".formatted(name));
+                    "VM '%1$s' must be stopped first: belay vm stop %1$s --wait".formatted(name));
+        }
+        if (vm.deleting()
+                || !vm.spec().equals(undo.from())
+                || !vm.past().kept().contains(undo.disks())) {
+            return conflict(
+                    "VM '%s' was just changed or deleted by someone else. Review it and try again"
+                            .formatted(name));
         }
         if (vm.spec().isPinned()) {
             return conflict("VM '%s' has a local disk. Detach it first".formatted(name));
@@ -32,10 +37,15 @@ final class RevertUndo {
             return level.get();
         }
         var at = steps.now().at();
-        steps.add(new VmEvent.RevertRequested(at, undo.spec(), false)).add(new VmEvent.VmReverted(at));
-        return DiskChange.refusal(DiskChange.withDisksOf(steps.vm(), undo.disks(), Optional.empty()), undo.spec())
+        steps.add(new VmEvent.RevertRequested(at, undo.spec(), false))
+                .add(new VmEvent.VmReverted(at));
+        return DiskChange.refusal(
+                        DiskChange.withDisksOf(steps.vm(), undo.disks(), Optional.empty()),
+                        undo.spec())
                 .map(RevertUndo::conflict)
-                .orElseGet(() -> steps.add(new VmEvent.DisksInherited(at, undo.disks(), Optional.empty())).accepted());
+                .orElseGet(() ->
+                        steps.add(new VmEvent.DisksInherited(at, undo.disks(), Optional.empty()))
+                                .accepted());
     }
 
     private static Decision<VmEvent, VmAction> conflict(String message) {

@@ -34,7 +34,8 @@ final class SecondServer {
         var vm = steps.vm();
         return !vm.isGrowing()
                 && (vm.wantsSecond()
-                        || (vm.mirror().isEmpty() && !DiskJobs.holdBack(steps)
+                        || (vm.mirror().isEmpty()
+                                && !DiskJobs.holdBack(steps)
                                 && Emptying.migrates(vm, right, steps.now().view())));
     }
 

@@ -168,7 +168,9 @@ final class VmChanges {
                         : "disks",
                 DiskGrowth.onlyGrows(now, wish));
         add(fields, "NICs", now.nics().equals(wish.nics()));
-        if (DiskGrowth.onlyGrows(now, wish) && now.nics().equals(wish.nics()) && drives(now).equals(drives(wish))) {
+        if (DiskGrowth.onlyGrows(now, wish)
+                && now.nics().equals(wish.nics())
+                && drives(now).equals(drives(wish))) {
             add(fields, "device slots", now.slots().equals(wish.slots()));
             add(fields, "boot order", BootOrder.names(now).equals(BootOrder.names(wish)));
         }

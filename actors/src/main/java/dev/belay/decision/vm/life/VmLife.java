@@ -62,7 +62,8 @@ public final class VmLife {
             case Present s when input instanceof VmInput.Request request ->
                     VmRequests.decide(s, now, request);
             case Present s when input instanceof VmInput.ReplicaSeen(var right) -> seen(s, right);
-            case Present s when input instanceof VmInput.DiskJobOver(var job) -> DiskJobs.end(s, now, job);
+            case Present s when input instanceof VmInput.DiskJobOver(var job) ->
+                    DiskJobs.end(s, now, job);
             case Present s when input instanceof VmInput.Tick && DiskJobs.isStopDeferred(s) ->
                     VmRequests.end(s, new VmSteps(now, s), false);
             case Present s when input instanceof VmInput.TroubleSeen seen ->

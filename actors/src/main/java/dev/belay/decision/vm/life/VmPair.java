@@ -223,7 +223,8 @@ final class VmPair {
         return switch (s.purpose()) {
             case MIRROR ->
                     (vm.wantsPair() && PairFit.mayTake(vm, PairPurpose.LOCKSTEP, s.primary(), view))
-                            || (Emptying.passes(vm, s.primary(), view) && !DiskHolds.isHeld(s, view));
+                            || (Emptying.passes(vm, s.primary(), view)
+                                    && !DiskHolds.isHeld(s, view));
             case LOCKSTEP -> !vm.wantsPair();
             case MIGRATION -> !Emptying.leaves(vm, s.primary().server(), view);
         };

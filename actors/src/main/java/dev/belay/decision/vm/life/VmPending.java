@@ -47,7 +47,11 @@ public final class VmPending {
     /** What to send again after a restart and now and then, from the state alone. */
     public static List<VmAction> pending(VmState state) {
         return state instanceof Present present
-                ? Stream.of(awaited(state), VmSolo.pending(present.vm()), VmGuest.pending(present), DiskJobs.pending(present.vm()))
+                ? Stream.of(
+                                awaited(state),
+                                VmSolo.pending(present.vm()),
+                                VmGuest.pending(present),
+                                DiskJobs.pending(present.vm()))
                         .flatMap(List::stream)
                         .distinct()
                         .toList()

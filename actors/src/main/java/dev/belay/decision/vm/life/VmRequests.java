@@ -88,21 +88,34 @@ final class VmRequests {
             return VmSteps.ignored("start already requested");
         }
         if (spec.adopted().isPresent() || spec.boot().isPresent()) {
-            return new Rejected<>(Reason.UNSUPPORTED,
-                    "VM '%s' cannot boot from a CD drive, because %s".formatted(spec.name(),
-                            spec.adopted().isPresent()
-                                    ? "libvirt defines its boot order. Change it there"
-                                    : "it boots a kernel directly. Remove kernel and initrd first"));
+            return new Rejected<>(
+                    Reason.UNSUPPORTED,
+                    "VM '%s' cannot boot from a CD drive, because %s"
+                            .formatted(
+                                    spec.name(),
+                                    spec.adopted().isPresent()
+                                            ? "libvirt defines its boot order. Change it there"
+                                            : "it boots a kernel directly. Remove kernel and initrd first"));
         }
-        var loaded = spec.cdroms().stream().filter(cdrom -> cdrom.image().isPresent()).map(CdromSpec::name).toList();
+        var loaded =
+                spec.cdroms().stream()
+                        .filter(cdrom -> cdrom.image().isPresent())
+                        .map(CdromSpec::name)
+                        .toList();
         if (!loaded.contains(drive)) {
-            return new Rejected<>(Reason.CONFLICT,
+            return new Rejected<>(
+                    Reason.CONFLICT,
                     "VM '%1$s' has no ISO in a CD drive '%2$s' (drives with an ISO: %3$s). Insert one: belay vm insert %1$s <drive> <image>"
-                            .formatted(spec.name(), drive, loaded.isEmpty() ? "none" : String.join(", ", loaded)));
+                            .formatted(
+                                    spec.name(),
+                                    drive,
+                                    loaded.isEmpty() ? "none" : String.join(", ", loaded)));
         }
         if (!(steps.state() instanceof Stopped)) {
-            return new Rejected<>(Reason.CONFLICT,
-                    "VM '%1$s' must be stopped to boot from a CD drive. Run belay vm stop %1$s --wait".formatted(spec.name()));
+            return new Rejected<>(
+                    Reason.CONFLICT,
+                    "VM '%1$s' must be stopped to boot from a CD drive. Run belay vm stop %1$s --wait"
+                            .formatted(spec.name()));
         }
         return start(steps.add(new VmEvent.SpecChanged(steps.now().at(), once)));
     }

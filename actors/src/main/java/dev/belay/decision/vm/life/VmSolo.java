@@ -75,7 +75,8 @@ final class VmSolo {
             case VmInput.Settled(var epoch)
                     when epoch.equals(s.secondary().epoch()) && s.vm().pursuit().failures() > 0 ->
                     new VmSteps(now, s).add(new VmEvent.VmSettled(now.at(), epoch)).accepted();
-            case VmInput.Tick _ when DiskHolds.isHeld(s, now.view()) -> VmSteps.ignored("a job is reading its disks");
+            case VmInput.Tick _ when DiskHolds.isHeld(s, now.view()) ->
+                    VmSteps.ignored("a job is reading its disks");
             case VmInput.Tick _ when !s.vm().wantsPair() || s.vm().isGrowing() ->
                     windDown(new VmSteps(now, s), s).accepted();
             case VmInput.Tick _ -> empty(s, now);

@@ -50,7 +50,13 @@ public record Vm(
         jobs = List.copyOf(jobs);
     }
 
-    public Vm(Wish wish, Epoch epoch, Tries tries, Copies copies, Second second, Optional<Trouble> trouble) {
+    public Vm(
+            Wish wish,
+            Epoch epoch,
+            Tries tries,
+            Copies copies,
+            Second second,
+            Optional<Trouble> trouble) {
         this(wish, epoch, tries, copies, second, trouble, List.of());
     }
 

@@ -123,7 +123,10 @@ public final class VmHistory {
                                     vm.wish().withRevert(Optional.of(new Vm.Revert(spec, start)))));
             case VmEvent.VmReverted _ -> with(state, DiskChange.reverted(vm));
             case VmEvent.DiskJobBegan(_, var job) ->
-                    with(state, vm.withJobs(Stream.concat(vm.jobs().stream(), Stream.of(job)).toList()));
+                    with(
+                            state,
+                            vm.withJobs(
+                                    Stream.concat(vm.jobs().stream(), Stream.of(job)).toList()));
             case VmEvent.DiskJobEnded(_, var job) -> keepJobs(state, other -> !other.equals(job));
             case VmEvent.DiskGrowthBegan _ -> with(state, vm.growing(true));
             case VmEvent.DiskGrowthEnded _ -> with(state, vm.growing(false));
@@ -134,7 +137,13 @@ public final class VmHistory {
             case VmEvent.RightGranted(_, var right) ->
                     new Starting(vm.at(right.epoch()).withTrouble(Optional.empty()), right);
             case VmEvent.VmStarted(_, var right, _) ->
-                    new Running(begins(vm.hasRun().withoutBootOnce().growing(false).newestOn(right.server())), right);
+                    new Running(
+                            begins(
+                                    vm.hasRun()
+                                            .withoutBootOnce()
+                                            .growing(false)
+                                            .newestOn(right.server())),
+                            right);
             case VmEvent.StopBegan(_, var right, var kill, var elsewhere, _) ->
                     new Stopping(vm, right, kill, elsewhere);
             case VmEvent.ReplicaEnded(var at, var right, var why, var failed) ->
@@ -180,7 +189,8 @@ public final class VmHistory {
                             vm.failover().map(open -> vm.failingOver(open.with(steps))).orElse(vm));
             case VmEvent.LossProved _ -> new Waiting(vm, List.of());
             case VmEvent.FailoverEnded(_, var report) -> with(state, vm.reported(report));
-            case VmEvent.VmStopped _ -> new Stopped(vm.withoutBootOnce().failed(0).pursuing(0, List.of()));
+            case VmEvent.VmStopped _ ->
+                    new Stopped(vm.withoutBootOnce().failed(0).pursuing(0, List.of()));
             case VmEvent.VmDeleted(_, var last) -> new Absent(last, DiskChange.remains(vm));
             case VmEvent.PairingTried _,
                     VmEvent.MirrorReached _,

@@ -48,7 +48,8 @@ public record Departure(VmName vm, boolean moves, String why) {
             Known server, Maintenance now, List<Present> vms, ClusterView view) {
         var name = server.server().name();
         var left = new ArrayList<Departure>();
-        vms.forEach(vm -> of(name, now, vm, view).map(one -> one.afterJobs(vm, view)).ifPresent(left::add));
+        vms.forEach(vm ->
+                of(name, now, vm, view).map(one -> one.afterJobs(vm, view)).ifPresent(left::add));
         ServerState.live(server)
                 .ifPresent(live -> {
                     var told = new HashSet<>(left.stream().map(Departure::vm).toList());

@@ -125,7 +125,12 @@ public final class Explanation {
     }
 
     public static String of(VmState state, ClusterView view) {
-        var text = explained(state) + where(state, view) + ailing(state, view) + deferred(state, view) + before(state);
+        var text =
+                explained(state)
+                        + where(state, view)
+                        + ailing(state, view)
+                        + deferred(state, view)
+                        + before(state);
         return state instanceof Present s
                 ? VmLevels.unreachable(s.vm().spec())
                         .or(() -> VmLevels.untried(s.vm().spec()))
@@ -137,9 +142,14 @@ public final class Explanation {
 
     private static String deferred(VmState state, ClusterView view) {
         return state instanceof Present s
-                ? DiskHolds.awaited(s, view).map(jobs ->
-                        " The %s is waiting for %s, which belay tasks can cancel."
-                                .formatted(DiskHolds.plannedChange(s, view).orElse("evacuation"), jobs)).orElse("")
+                ? DiskHolds.awaited(s, view)
+                        .map(jobs ->
+                                " The %s is waiting for %s, which belay tasks can cancel."
+                                        .formatted(
+                                                DiskHolds.plannedChange(s, view)
+                                                        .orElse("evacuation"),
+                                                jobs))
+                        .orElse("")
                 : "";
     }
 

@@ -13,8 +13,11 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class CommonCpuFlagsTest {
-    private static final VmSpec VM = VmSpec.of(new VmName("web"), 64).withHardware(Hardware.LEGACY.withCpu(Optional.of("x86-64-v2")));
-    private static final Optional<Qemu> NEW = server("GenuineIntel", "pcid ssbd md-clear ibpb rdrand");
+    private static final VmSpec VM =
+            VmSpec.of(new VmName("web"), 64)
+                    .withHardware(Hardware.LEGACY.withCpu(Optional.of("x86-64-v2")));
+    private static final Optional<Qemu> NEW =
+            server("GenuineIntel", "pcid ssbd md-clear ibpb rdrand");
     private static final Optional<Qemu> OLD = server("GenuineIntel", "pcid ssbd ibpb rdrand");
     private static final Optional<Qemu> AMD = server("AuthenticAMD", "ssbd ibpb");
 
@@ -25,7 +28,8 @@ class CommonCpuFlagsTest {
 
     @Test
     void aVmGetsTheVendorsMitigationsThatAllServersHave() {
-        assertThat(new CommonCpuFlags(VM, List.of(NEW, OLD)).automatic()).containsExactly("pcid", "ssbd");
+        assertThat(new CommonCpuFlags(VM, List.of(NEW, OLD)).automatic())
+                .containsExactly("pcid", "ssbd");
         assertThat(new CommonCpuFlags(VM, List.of(AMD)).automatic()).containsExactly("ibpb");
         assertThat(new CommonCpuFlags(VM, List.of(NEW, AMD)).automatic()).isEmpty();
     }
@@ -35,9 +39,11 @@ class CommonCpuFlagsTest {
         var windows = VM.withSystem(GuestSystem.WINDOWS);
         var servers = List.of(NEW, Optional.<Qemu>empty());
 
-        assertThat(new CommonCpuFlags(windows, servers).automatic()).containsExactly("hv-ipi", "hv-stimer");
+        assertThat(new CommonCpuFlags(windows, servers).automatic())
+                .containsExactly("hv-ipi", "hv-stimer");
         assertThat(new CommonCpuFlags(windows, servers).warning()).isPresent();
-        assertThat(new CommonCpuFlags(windows.at(Level.SYSTEM), servers).automatic()).containsExactly("hv-ipi");
+        assertThat(new CommonCpuFlags(windows.at(Level.SYSTEM), servers).automatic())
+                .containsExactly("hv-ipi");
     }
 
     @Test

@@ -25,11 +25,31 @@ class DeviceIdentityTest {
 
     /** Takes device names, whose prefixes br, cd and sata select the type. */
     private static VmSpec file(String... names) {
-        return NONE.withNics(Stream.of(names).filter(name -> name.startsWith("br")).map(name -> new NicSpec(name, "", Optional.empty())).toList())
-                .withCdroms(Stream.of(names).filter(name -> name.startsWith("cd")).map(name -> new CdromSpec(name, Optional.empty())).toList())
-                .withDisks(Stream.of(names).filter(name -> !name.matches("(br|cd).*"))
-                        .map(name -> new DiskSpec(name, DiskKind.MIRRORED, Optional.empty(), "raw", 8, false, name.startsWith("sata") ? DiskBus.SATA : DiskBus.VIRTIO))
-                        .toList());
+        return NONE.withNics(
+                        Stream.of(names)
+                                .filter(name -> name.startsWith("br"))
+                                .map(name -> new NicSpec(name, "", Optional.empty()))
+                                .toList())
+                .withCdroms(
+                        Stream.of(names)
+                                .filter(name -> name.startsWith("cd"))
+                                .map(name -> new CdromSpec(name, Optional.empty()))
+                                .toList())
+                .withDisks(
+                        Stream.of(names)
+                                .filter(name -> !name.matches("(br|cd).*"))
+                                .map(name ->
+                                        new DiskSpec(
+                                                name,
+                                                DiskKind.MIRRORED,
+                                                Optional.empty(),
+                                                "raw",
+                                                8,
+                                                false,
+                                                name.startsWith("sata")
+                                                        ? DiskBus.SATA
+                                                        : DiskBus.VIRTIO))
+                                .toList());
     }
 
     private static VmSpec apply(VmSpec now, VmSpec wish) {
@@ -39,7 +59,8 @@ class DeviceIdentityTest {
     }
 
     private static Map<String, Integer> slots(VmSpec spec) {
-        return Slots.devices(spec).stream().collect(Collectors.toMap(Slots.Device::id, device -> device.slotIn(spec)));
+        return Slots.devices(spec).stream()
+                .collect(Collectors.toMap(Slots.Device::id, device -> device.slotIn(spec)));
     }
 
     private static String warnings(VmSpec now, VmSpec wish) {
@@ -50,7 +71,8 @@ class DeviceIdentityTest {
     void aNewVmHasTheLayoutOfEarlierReleasesAndStoresNothingNew() {
         var vm = apply(NONE, file("sata0", "data", "cd0", "br0", "br0"));
 
-        assertThat(slots(vm)).isEqualTo(Map.of("sata0", 0, "data", 1, "cd0", 1, "mac0", 0, "mac1", 1));
+        assertThat(slots(vm))
+                .isEqualTo(Map.of("sata0", 0, "data", 1, "cd0", 1, "mac0", 0, "mac1", 1));
         assertThat(vm.slots()).isEmpty();
         assertThat(vm.bootOrder()).isEmpty();
     }
@@ -91,7 +113,9 @@ class DeviceIdentityTest {
     void aNicOnAnotherBridgeKeepsItsAddressAndAnAmbiguousRemovalIsReported() {
         var vm = apply(NONE, file("br0", "br0"));
 
-        assertThat(apply(vm, file("br1", "br0")).nics()).map(NicSpec::mac).containsExactly("mac0", "mac1");
+        assertThat(apply(vm, file("br1", "br0")).nics())
+                .map(NicSpec::mac)
+                .containsExactly("mac0", "mac1");
         assertThat(warnings(vm, file("br0"))).contains("mac1 was removed");
     }
 
@@ -109,7 +133,10 @@ class DeviceIdentityTest {
     @Test
     void addingOrRemovingADeviceChangesNoOtherAndRepeatingItChangesNothing() {
         var random = new Random(74);
-        var pool = List.of("a", "b", "c", "sata0", "sata1", "sata2", "cd0", "cd1", "cd2", "br0", "br1", "br2", "br3");
+        var pool =
+                List.of(
+                        "a", "b", "c", "sata0", "sata1", "sata2", "cd0", "cd1", "cd2", "br0", "br1",
+                        "br2", "br3");
         var names = new ArrayList<>(List.of("root"));
         var vm = file("root");
         for (int step = 0; step < 200; step++) {

@@ -93,17 +93,41 @@ class PairFitTest {
         assertThat(PairFit.second(spec, migration, slow, scaling)).isEmpty();
         assertThat(PairFit.second(spec, migration, scaling, slow)).isPresent();
         assertThat(PairFit.second(spec, PairPurpose.LOCKSTEP, slow, scaling)).isPresent();
-        assertThat(PairFit.unsafeScaling(spec, migration, List.of(slow, scaling), slow, scaling)).isEmpty();
-        assertThat(PairFit.unsafeScaling(spec, migration, List.of(slow, scaling, fixed), slow, scaling).toString()).contains("gamma");
+        assertThat(PairFit.unsafeScaling(spec, migration, List.of(slow, scaling), slow, scaling))
+                .isEmpty();
+        assertThat(
+                        PairFit.unsafeScaling(
+                                        spec,
+                                        migration,
+                                        List.of(slow, scaling, fixed),
+                                        slow,
+                                        scaling)
+                                .toString())
+                .contains("gamma");
     }
 
     @Test
     void aTargetNeedsTheVmsCpuFlags() {
-        var spec = VmSpec.of(new VmName("web"), 64).withHardware(Hardware.LEGACY.withFlags(List.of("pcid", "ssbd")));
+        var spec =
+                VmSpec.of(new VmName("web"), 64)
+                        .withHardware(Hardware.LEGACY.withFlags(List.of("pcid", "ssbd")));
         var source = withCpu(ALPHA, "flags pcid ssbd md-clear");
 
-        assertThat(PairFit.second(spec, PairPurpose.MIGRATION, source, withCpu(BETA, "flags pcid ssbd"))).isEmpty();
-        assertThat(PairFit.second(spec, PairPurpose.MIGRATION, source, withCpu(BETA, "flags pcid")).toString()).contains("flags ssbd");
+        assertThat(
+                        PairFit.second(
+                                spec,
+                                PairPurpose.MIGRATION,
+                                source,
+                                withCpu(BETA, "flags pcid ssbd")))
+                .isEmpty();
+        assertThat(
+                        PairFit.second(
+                                        spec,
+                                        PairPurpose.MIGRATION,
+                                        source,
+                                        withCpu(BETA, "flags pcid"))
+                                .toString())
+                .contains("flags ssbd");
     }
 
     @Test

@@ -36,14 +36,17 @@ class DiskJobsTest {
     private static final DiskJob JOB = new DiskJob(DiskJob.Kind.BACKUP, SECONDARY, AT);
     private static final VmInput HOLD = new VmInput.HoldDisks(JOB);
     private static final VmState.Present MIRRORED =
-            new VmState.Running(Samples.copied().at(Samples.E8).mirroredBy(SECONDARY).newestOn(ALPHA), RIGHT);
+            new VmState.Running(
+                    Samples.copied().at(Samples.E8).mirroredBy(SECONDARY).newestOn(ALPHA), RIGHT);
     private static final VmState.Present LOCKSTEP =
-            new VmState.Lockstep(Samples.paired().at(Samples.E8).newestOn(ALPHA, BETA), RIGHT, SECONDARY);
+            new VmState.Lockstep(
+                    Samples.paired().at(Samples.E8).newestOn(ALPHA, BETA), RIGHT, SECONDARY);
 
     private static VmState.Present after(VmState.Present before, Context now, VmInput... inputs) {
         VmState state = before;
         for (var input : inputs) {
-            if (VmLife.decide(state, now, input) instanceof Decision.Accepted<VmEvent, VmAction> accepted) {
+            if (VmLife.decide(state, now, input)
+                    instanceof Decision.Accepted<VmEvent, VmAction> accepted) {
                 VmRules.check(state, input, accepted);
                 for (var event : accepted.events()) {
                     state = VmHistory.apply(state, event);
@@ -57,13 +60,17 @@ class DiskJobsTest {
         return (VmState.Present) VmHistory.apply(state, new VmEvent.DiskGrowthBegan(AT));
     }
 
-    private static void assertWaits(String name, VmState.Present state, Context now, VmInput change) {
+    private static void assertWaits(
+            String name, VmState.Present state, Context now, VmInput change) {
         var waiting = after(state, now, HOLD, change, TICK, TICK);
         assertThat(waiting).as(name).hasSameClassAs(state);
         assertThat(VmPending.pending(waiting)).contains(new VmAction.CheckDiskJob(JOB));
-        assertThat(Explanation.of(waiting, now.view())).contains(name + " is waiting for the backup");
+        assertThat(Explanation.of(waiting, now.view()))
+                .contains(name + " is waiting for the backup");
         assertThat(DiskHolds.refusal(waiting, now.view()).orElseThrow()).contains(name);
-        assertThat(after(waiting, now, new VmInput.DiskJobOver(JOB), TICK)).as(name).doesNotHaveSameClassAs(state);
+        assertThat(after(waiting, now, new VmInput.DiskJobOver(JOB), TICK))
+                .as(name)
+                .doesNotHaveSameClassAs(state);
     }
 
     @Test
@@ -92,36 +99,57 @@ class DiskJobsTest {
 
     @Test
     void aFailureIsHandledAsWithoutTheJob() {
-        for (var failure : List.of(new VmInput.FenceProved(ALPHA, I2, PROOF), new VmInput.PartnerLost(RIGHT, SECONDARY, "silent"))) {
-            assertThat(after(MIRRORED, BOTH, HOLD, failure)).isEqualTo(after(MIRRORED, BOTH, failure)).isNotEqualTo(MIRRORED);
+        for (var failure :
+                List.of(
+                        new VmInput.FenceProved(ALPHA, I2, PROOF),
+                        new VmInput.PartnerLost(RIGHT, SECONDARY, "silent"))) {
+            assertThat(after(MIRRORED, BOTH, HOLD, failure))
+                    .isEqualTo(after(MIRRORED, BOTH, failure))
+                    .isNotEqualTo(MIRRORED);
             assertThat(after(LOCKSTEP, BOTH, HOLD, failure)).isInstanceOf(VmState.GoingSolo.class);
         }
     }
 
     @Test
     void aVmLeavesUnhealthyHardwareAtOnce() {
-        var failing = new Component(Component.Kind.MEMORY, "dimm0", Component.Health.FAILED, "errors");
-        var now = Samples.context(Samples.view(ALPHA, I2, 8192).withComponents(List.of(failing)), Samples.view(BETA, I1, 4096));
+        var failing =
+                new Component(Component.Kind.MEMORY, "dimm0", Component.Health.FAILED, "errors");
+        var now =
+                Samples.context(
+                        Samples.view(ALPHA, I2, 8192).withComponents(List.of(failing)),
+                        Samples.view(BETA, I1, 4096));
         assertThat(after(MIRRORED, now, HOLD, TICK)).isInstanceOf(VmState.Pairing.class);
     }
 
     @Test
     void aVmThatFailsWhileItsStopWaitsStaysOff() {
-        for (var failure : List.of(new VmInput.FenceProved(ALPHA, I2, PROOF), new VmInput.ReplicaGone(RIGHT, VmInput.Cause.DIED, "crashed"))) {
-            assertThat(after(MIRRORED, BOTH, HOLD, STOP, failure)).isInstanceOf(VmState.Stopped.class);
+        for (var failure :
+                List.of(
+                        new VmInput.FenceProved(ALPHA, I2, PROOF),
+                        new VmInput.ReplicaGone(RIGHT, VmInput.Cause.DIED, "crashed"))) {
+            assertThat(after(MIRRORED, BOTH, HOLD, STOP, failure))
+                    .isInstanceOf(VmState.Stopped.class);
         }
     }
 
     @Test
     void aVmGetsAMirrorWhileItsMigrationWaits() {
         var hold = new VmInput.HoldDisks(new DiskJob(DiskJob.Kind.BACKUP, RIGHT, AT));
-        var syncing = after(new VmState.Running(Samples.copied(), RIGHT), EMPTYING_ALPHA, hold, TICK, new VmInput.Reserved(BETA, I1, Samples.E8), TICK);
+        var syncing =
+                after(
+                        new VmState.Running(Samples.copied(), RIGHT),
+                        EMPTYING_ALPHA,
+                        hold,
+                        TICK,
+                        new VmInput.Reserved(BETA, I1, Samples.E8),
+                        TICK);
         assertThat(((VmState.Copying) syncing).purpose()).isEqualTo(PairPurpose.MIRROR);
     }
 
     @Test
     void theLateEndOfAnEarlierJobReleasesNothing() {
         var earlier = new DiskJob(JOB.kind(), SECONDARY, AT.minusSeconds(1));
-        assertThat(after(MIRRORED, BOTH, HOLD, HOLD, new VmInput.DiskJobOver(earlier)).vm().jobs()).containsExactly(JOB);
+        assertThat(after(MIRRORED, BOTH, HOLD, HOLD, new VmInput.DiskJobOver(earlier)).vm().jobs())
+                .containsExactly(JOB);
     }
 }

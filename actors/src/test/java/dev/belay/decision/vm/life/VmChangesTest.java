@@ -432,7 +432,12 @@ class VmChangesTest {
     void anUndoSwapsTheRevertedDisksForTheReplacedOnes() {
         var before = ranOnAlpha(REST);
         var saved = with(ROOT.withPath("/b/web-1/root.qcow2"));
-        var reverted = ranOnAlpha(VmLife.vm(take(new Stopped(before), new VmInput.Revert(saved, before.spec()))));
+        var reverted =
+                ranOnAlpha(
+                        VmLife.vm(
+                                take(
+                                        new Stopped(before),
+                                        new VmInput.Revert(saved, before.spec()))));
         var undo = new VmInput.UndoRevert(before.spec(), saved, reverted.past().kept().getFirst());
 
         var undone = VmLife.vm(take(new Stopped(reverted), undo));
@@ -442,7 +447,8 @@ class VmChangesTest {
         assertThat(undone.past().owns(reverted.epoch())).isFalse();
         assertThat(undone.past().kept().getFirst().began(reverted.epoch())).isTrue();
         assertThat(refusal(new Stopped(undone), undo)).contains("just changed");
-        assertThat(refusal(new VmState.Running(reverted, Samples.RIGHT), undo)).contains("stopped first");
+        assertThat(refusal(new VmState.Running(reverted, Samples.RIGHT), undo))
+                .contains("stopped first");
     }
 
     @Test
