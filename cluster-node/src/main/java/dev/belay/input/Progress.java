@@ -40,7 +40,7 @@ public record Progress(
                         percent
                                 + "%"
                                 + bytes.filter(count -> count.total() > 0)
-                                        .map(count -> " (" + count.text() + ")")
+                                        .map(count -> " (this step: " + count.text() + ")")
                                         .orElse(""));
     }
 

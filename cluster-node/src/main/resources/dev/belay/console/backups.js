@@ -21,7 +21,7 @@ export const backups = (vm, me, tasks, plans) => {
   return html`<section id="backups"><h2>Backups and snapshots</h2>
     <p>${plan ? schedule(plan) : 'No backups are scheduled.'}</p>
     ${plan?.failed ? html`<p class="refusal">The last scheduled backup failed: ${plan.failed.remark}</p>` : nothing}
-    <p class="actions">${mayOrder(me) ? snapshot(vm) : nothing} ${operatesAllVms(me) ? html`${backUp(vm, plan)} ${clone(vm)}` : nothing} ${mayOrder(me) && vm.state === 'Stopped' ? undo(vm) : nothing}</p>
+    <p class="actions">${mayOrder(me) ? snapshot(vm) : nothing} ${operatesAllVms(me) ? html`${backUp(vm, plan)} ${clone(vm)}` : nothing} ${mayOrder(me) && vm.state === 'Stopped' && isFromBackup(vm) ? undo(vm) : nothing}</p>
     ${currentTasks(tasks.filter((task) => task.vm === vm.name), me)}
     ${loaded(`vms/${vm.name}/backups?all=true`, (/** @type {Backup[]} */ all) => {
     const rows = all.map((backup) => row(vm, me, backup));
@@ -31,7 +31,7 @@ export const backups = (vm, me, tasks, plans) => {
 };
 
 export const schedule = (/** @type {Plan} */ { to, keep, at, zone, next, saved }) =>
-  `Backed up daily at ${at} (${zone}) to ${to}, keeping ${keep ?? 'all'}.${saved ? ` Last backup: ${time(saved.ended)}.` : ''}${Date.parse(next) <= Date.now() ? ' A backup is running or queued.' : ''}`;
+  `Backed up daily at ${at} (${zone}) to ${to}, keeping ${keep ?? 'all'}.${saved ? ` Last backup: ${time(saved.ended)}.` : ''}${Date.parse(next) <= Date.now() ? ' A backup is due or running.' : ''}`;
 
 const snapshot = (/** @type {Vm} */ { name }) => button('Take snapshot', {
   title: `Take a snapshot of ${name}`, path: `vms/${name}/snapshots`,
@@ -62,6 +62,8 @@ const backUp = ({ name }, plan) => {
 
 export const removeSchedule = (/** @type {string} */ name) =>
   button('Remove schedule', { title: `Stop backing up ${name}?`, text: 'Existing backups are kept.', method: 'DELETE', path: `vms/${name}/backup/plan` });
+
+const isFromBackup = (/** @type {Vm} */ { disks }) => disks.some(({ name, path }) => path?.endsWith(`/${name}.qcow2`));
 
 const undo = (/** @type {Vm} */ { name }) => button('Undo revert', {
   title: `Undo the last revert of ${name}?`, method: 'DELETE', path: `vms/${name}/revert`,

@@ -105,7 +105,7 @@ const additions = (/** @type {Vm} */ shown) => html`<p class="actions">
   ${edit(shown, 'Add disk', {
     inputs: [
       { label: 'Name (that of a detached disk reattaches it)', name: 'name', placeholder: 'such as data', isRequired: true },
-      { label: 'Size', name: 'sizeMiB', now: '20G' },
+      { label: 'Size (a reattached disk grows to it)', name: 'sizeMiB', placeholder: 'such as 20G' },
       { label: 'Image', name: 'image', choices: () => [['', 'None (empty disk)'], ...plain(imageNames(false))] },
       { label: 'Bus', name: 'bus', now: shown.disks[0]?.bus.toLowerCase(), choices: () => plain(['virtio', 'sata']) },
     ],

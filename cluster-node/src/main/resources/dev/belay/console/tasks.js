@@ -18,7 +18,7 @@ export const progress = (/** @type {number} */ percent) => html`<progress max="1
 /** @type {(task: Task) => unknown} */
 const taskProgress = (task) => (task.waitingFor
   ? html`<span class="soft">Waiting for ${task.waitingFor}</span>`
-  : html`${progress(task.percent)}${task.totalBytes ? ` (${bytes(task.bytes ?? 0)} of ${bytes(task.totalBytes)})` : ''}`);
+  : html`${progress(task.percent)}${task.totalBytes ? ` (this step: ${bytes(task.bytes ?? 0)} of ${bytes(task.totalBytes)})` : ''}`);
 
 /** @type {(task: Task, me: Session) => unknown} */
 export const taskItem = (task, me) => item(task.title, `${time(task.startedAt)}${task.message ? `: ${task.message}` : ''}`, isRunning(task)

@@ -26,6 +26,6 @@ public record Transfer(long bytes, long totalBytes, Optional<String> waitingFor)
         }
         return totalBytes == 0
                 ? ""
-                : " Done: %s.".formatted(new ByteCount(bytes, totalBytes).text());
+                : " This step: %s.".formatted(new ByteCount(bytes, totalBytes).text());
     }
 }

@@ -37,14 +37,16 @@ final class DeleteBackupOptions {
         } else if (isScheduled) {
             session.err()
                     .printf(
-                            "Its backup schedule is kept. To remove it: belay vm backup %s --every never%n",
+                            "Its backup schedule is kept, also for a new VM of that name. To remove it: belay vm backup %s --every never%n",
                             name);
         }
         var list = new BackupList(session);
         for (var snapshot : snapshots) {
             list.remove(snapshot);
         }
-        if (list.isDeleted(name)) {
+        // A VM that was running exists until it has stopped.
+        var remaining = session.client().find(ApiPaths.vm(name) + "/backups");
+        if (remaining.filter(answer -> !answer.body().isEmpty()).isPresent() || list.isDeleted(name)) {
             session.err()
                     .println(
                             "To list the backups and snapshots that are kept: belay vm backups "

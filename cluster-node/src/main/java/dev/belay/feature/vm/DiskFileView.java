@@ -91,7 +91,7 @@ public record DiskFileView(
                     case Present present -> present.vm().past().kept();
                 },
                 state instanceof Present
-                        ? "Left by a revert, restore or deleted VM '%s'"
+                        ? "Left by a revert (see vm revert --undo), restore or deleted VM '%s'"
                         : "Orphaned by deleted VM '%s'");
     }
 

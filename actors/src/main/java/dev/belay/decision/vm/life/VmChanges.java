@@ -1,5 +1,6 @@
 package dev.belay.decision.vm.life;
 
+import dev.belay.decision.vm.fit.DiskHolds;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
@@ -103,7 +104,7 @@ final class VmChanges {
         }
         if (!(state instanceof Running || state instanceof Copying || state instanceof Lockstep)) {
             return conflict(
-                    "VM '%s' is changing state. Try again in a moment".formatted(wish.name()));
+                    DiskHolds.refusal(state, steps.now().view()).orElse("VM '%s' is changing state. Try again in a moment".formatted(wish.name())));
         }
         boolean grows = !wish.disks().equals(spec.disks());
         var notNow = DiskGrowth.refusal(state, steps.now().view()).filter(_ -> grows);
