@@ -73,7 +73,7 @@ final class Verifications {
 
     private static Concern copiesDiffer(RunRight primary, RunRight peer) {
         return Concern.notice(
-                "copies/" + primary.vm(),
+                Concern.copiesDifferId(primary.vm()),
                 Concern.Kind.COMPONENT,
                 "The disk copies of %s differ".formatted(primary.vm()),
                 "After a failover to %s, the guest would find different data."

@@ -6,7 +6,7 @@
  * @typedef {{name: string, role: string, state: string, api: string}} NodeLine
  * @typedef {{node: string, nodes: NodeLine[], vms: {name: string, secondary: ?string, percent: ?number}[]}} Overview
  * @typedef {{overview: Overview, me: Session, name: string}} Page
- * @typedef {{name: string, kind: string, sizeMiB: number, bus: string}} Disk
+ * @typedef {{name: string, kind: string, sizeMiB: number, bus: string, path?: ?string}} Disk
  * @typedef {{bridge: string, mac: string, model: string, vlan?: number, address: ?string}} Nic
  * @typedef {{name: string, image: ?string}} Cdrom
  * @typedef {{name: string, state: string, desired: string, system: string, disks: Disk[], nics: Nic[], cdroms: Cdrom[], kernel: ?string, bootOrder?: string[], adopted?: {domain: string}}} Vm

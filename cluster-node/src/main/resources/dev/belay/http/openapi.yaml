@@ -2079,7 +2079,7 @@ components:
         commandLine: {type: string, nullable: true}
         disks: {type: array, items: {$ref: '#/components/schemas/Disk'}}
         nics: {type: array, items: {$ref: '#/components/schemas/Nic'}}
-        warnings: {type: array, items: {type: string}, description: 'Problems found on eligible servers, and address conflicts with other VMs, each with a remedy. Empty except in the response to a create request'}
+        warnings: {type: array, items: {type: string}, description: 'Problems and side effects of the request, such as an address conflict or an aborted snapshot. Always empty in the response to a GET'}
     CloudInit:
       type: object
       nullable: true

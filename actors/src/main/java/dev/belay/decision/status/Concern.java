@@ -65,6 +65,11 @@ public record Concern(
                 id, kind, Urgency.SOON, Optional.empty(), title, why, todo, List.of(), List.of());
     }
 
+    /** Returns the ID of the problem that a verification found the VM's copies to differ. */
+    public static String copiesDifferId(VmName vm) {
+        return "copies/" + vm;
+    }
+
     public boolean needsSomebody() {
         return urgency != Urgency.NONE;
     }

@@ -265,9 +265,10 @@ public final class VmCommand extends ApiCommand {
                         name ->
                                 session.client()
                                         .change("POST", ApiPaths.vm(name) + "/stop?kill=" + kill),
-                        (name, answer) ->
-                                VmOutput.tell(
-                                        session, waiting.untilStopped(session, name, answer))));
+                        (name, answer) -> {
+                            VmOutput.warn(session, answer.body());
+                            VmOutput.tell(session, waiting.untilStopped(session, name, answer));
+                        }));
     }
 
     @Command(description = "Shut down a VM and start it again.", mixinStandardHelpOptions = true)

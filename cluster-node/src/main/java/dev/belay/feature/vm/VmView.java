@@ -1,5 +1,7 @@
 package dev.belay.feature.vm;
 
+import dev.belay.decision.status.Concern;
+import dev.belay.cluster.NodeReport;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import dev.belay.decision.CopyStage;
@@ -133,6 +135,17 @@ public record VmView(
                 vm.deleting(),
                 Optional.of(spec),
                 List.of());
+    }
+
+    /** Adds that the VM's disk copies differ, if its server says so. */
+    VmView withProblemsFrom(NodeReport server) {
+        return server.problems().stream()
+                .filter(problem -> problem.id().equals(Concern.copiesDifferId(name)))
+                .findFirst()
+                .map(problem ->
+                        withTrouble(trouble.or(() -> Optional.of(problem.title())))
+                                .withExplanation("%s %s. %s".formatted(explanation, problem.title(), problem.todo())))
+                .orElse(this);
     }
 
     /** Adds the copy that the VM waits for, if it is among these. */
