@@ -84,7 +84,7 @@ async function give(/** @type {SubmitEvent} */ event) {
 }
 
 const warnings = (/** @type {{warnings?: string[]} | undefined} */ answer) =>
-  (answer?.warnings?.length ? html`<p>Saved, with warnings:</p>${answer.warnings.map((text) => html`<p>${text}</p>`)}` : null);
+  (answer?.warnings?.length ? html`<p>Done, with warnings:</p>${answer.warnings.map((text) => html`<p>${text}</p>`)}` : null);
 
 function control(/** @type {Input} */ { name, now = '', choices, type, placeholder = '', isRequired, isFixed }) {
   if (choices) {

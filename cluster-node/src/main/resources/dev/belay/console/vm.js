@@ -44,7 +44,7 @@ export function view({ overview: { nodes, vms }, me, vm, failovers, tasks, plans
     <p class="actions"><a class="button" href="#/activity/${name}">Events of ${name}</a></p>`;
 }
 
-function orders({ name, desired, state, level, primary, secondary }, nodes, remove) {
+function orders({ name, desired, state, level, primary, secondary, adopted }, nodes, remove) {
   const path = `vms/${name}`;
   const abrupt = 'The guest will not shut down cleanly. Data not yet written to disk will be lost.';
   const forced = html`${button('Power off', { title: `Power off ${name}?`, text: abrupt, path: `${path}/stop?kill=true` })}
