@@ -1,7 +1,7 @@
 package dev.belay.system;
 
-import static org.awaitility.Awaitility.await;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.belay.lab.Lab;
 import dev.belay.lab.PartFault;
@@ -58,7 +58,8 @@ class FastPathTest {
             copy.write(1);
         }
         assertThat(vm("verify fast --no-repair")).contains("at least 512 bytes", "exit 1");
-        await().atMost(Cluster.PATIENCE).until(() -> vm("show fast").contains("The disk copies of fast differ"));
+        await().atMost(Cluster.PATIENCE)
+                .until(() -> vm("show fast").contains("The disk copies of fast differ"));
         assertThat(vm("verify fast")).contains("Repaired from the copy on " + server, "exit 0");
         copied.awaitMirrored();
         assertThat(vm("verify fast")).contains("are identical", "exit 0");

@@ -69,7 +69,8 @@ class OverlapTest {
         awaitProtected();
 
         snapshot("two");
-        assertThat(lab.post("/api/v1/vms/web/stop?kill=true").at("/warnings/0").asText()).contains("aborts the snapshot");
+        assertThat(lab.post("/api/v1/vms/web/stop?kill=true").at("/warnings/0").asText())
+                .contains("aborts the snapshot");
         assertThat(awaitTask("FAILED").path("message").asText()).contains("powered off");
         Files.delete(GATE);
         awaitState("Stopped");

@@ -30,7 +30,8 @@ class SlowEvacuationTest {
         await().atMost(Duration.ofMinutes(5))
                 .failFast(shutdown::isDone)
                 .until(() ->
-                        Files.readString(lab.log(server)).contains("while web migrates. This step"));
+                        Files.readString(lab.log(server))
+                                .contains("while web migrates. This step"));
         lab.heal(server);
         shutdown.join();
 

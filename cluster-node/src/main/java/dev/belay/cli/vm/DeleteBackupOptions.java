@@ -46,7 +46,8 @@ final class DeleteBackupOptions {
         }
         // A VM that was running exists until it has stopped.
         var remaining = session.client().find(ApiPaths.vm(name) + "/backups");
-        if (remaining.filter(answer -> !answer.body().isEmpty()).isPresent() || list.isDeleted(name)) {
+        if (remaining.filter(answer -> !answer.body().isEmpty()).isPresent()
+                || list.isDeleted(name)) {
             session.err()
                     .println(
                             "To list the backups and snapshots that are kept: belay vm backups "

@@ -1,11 +1,11 @@
 package dev.belay.feature.vm;
 
-import dev.belay.decision.vm.fit.DiskHolds;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.Role;
+import dev.belay.decision.vm.fit.DiskHolds;
 import dev.belay.decision.vm.fit.ResourceConflicts;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.VmState;
@@ -161,7 +161,11 @@ public final class VmResource {
                                         figures,
                                         Optional.of(current)))
                 .thenCombine(queries.transfers(List.of(vm)), VmView::withTransferFrom)
-                .thenApply(view -> view.primary().flatMap(reader::report).map(view::withProblemsFrom).orElse(view))
+                .thenApply(view ->
+                        view.primary()
+                                .flatMap(reader::report)
+                                .map(view::withProblemsFrom)
+                                .orElse(view))
                 .thenCombine(
                         queries.clockLag(vm),
                         (view, lag) -> lag.map(view::withClockLag).orElse(view));
@@ -338,15 +342,20 @@ public final class VmResource {
 
     private CompletionStage<HttpResponse> change(String name, VmInput.Request wish) {
         var vm = name(name);
-        boolean kills = wish.equals(new VmInput.Stop(true)) || wish.equals(new VmInput.Delete(true));
+        boolean kills =
+                wish.equals(new VmInput.Stop(true)) || wish.equals(new VmInput.Delete(true));
         var warnings =
                 reader.vms().stream()
                         .map(Present::vm)
-                        .filter(one -> kills && one.spec().name().equals(vm) && !one.jobs().isEmpty())
-                        .map(one -> "Powering off the VM aborts %s.".formatted(DiskHolds.titles(one)))
+                        .filter(one ->
+                                kills && one.spec().name().equals(vm) && !one.jobs().isEmpty())
+                        .map(one ->
+                                "Powering off the VM aborts %s.".formatted(DiskHolds.titles(one)))
                         .toList();
         return carry(vm, wish)
-                .thenApply(state -> Answers.json(202, VmView.of(vm, state, reader.view()).withWarnings(warnings)));
+                .thenApply(state ->
+                        Answers.json(
+                                202, VmView.of(vm, state, reader.view()).withWarnings(warnings)));
     }
 
     private CompletionStage<VmState> carry(VmName vm, VmInput.Request request) {

@@ -1,12 +1,12 @@
 package dev.belay.feature.vm;
 
-import dev.belay.decision.status.Concern;
-import dev.belay.cluster.NodeReport;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
+import dev.belay.cluster.NodeReport;
 import dev.belay.decision.CopyStage;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.Transfer;
+import dev.belay.decision.status.Concern;
 import dev.belay.decision.vm.fit.DiskHolds;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.Vm;
@@ -144,7 +144,12 @@ public record VmView(
                 .findFirst()
                 .map(problem ->
                         withTrouble(trouble.or(() -> Optional.of(problem.title())))
-                                .withExplanation("%s %s. %s".formatted(explanation, problem.title(), problem.todo())))
+                                .withExplanation(
+                                        "%s %s. %s"
+                                                .formatted(
+                                                        explanation,
+                                                        problem.title(),
+                                                        problem.todo())))
                 .orElse(this);
     }
 

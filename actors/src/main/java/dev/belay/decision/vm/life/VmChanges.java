@@ -1,11 +1,11 @@
 package dev.belay.decision.vm.life;
 
-import dev.belay.decision.vm.fit.DiskHolds;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.fit.DiskHolds;
 import dev.belay.decision.vm.state.DiskChange;
 import dev.belay.decision.vm.state.Rights;
 import dev.belay.decision.vm.state.VmEvent;
@@ -104,7 +104,10 @@ final class VmChanges {
         }
         if (!(state instanceof Running || state instanceof Copying || state instanceof Lockstep)) {
             return conflict(
-                    DiskHolds.refusal(state, steps.now().view()).orElse("VM '%s' is changing state. Try again in a moment".formatted(wish.name())));
+                    DiskHolds.refusal(state, steps.now().view())
+                            .orElse(
+                                    "VM '%s' is changing state. Try again in a moment"
+                                            .formatted(wish.name())));
         }
         boolean grows = !wish.disks().equals(spec.disks());
         var notNow = DiskGrowth.refusal(state, steps.now().view()).filter(_ -> grows);
