@@ -66,6 +66,9 @@ public final class SpecFields {
         }
         for (int k = 0; k < spec.nics().size(); k++) {
             var nic = (ObjectNode) fields.path("nics").path(k);
+            if (spec.nics().get(k).mac().isEmpty()) {
+                nic.remove("mac");
+            }
             if (spec.nics().get(k).vlan().isEmpty()) {
                 nic.remove("vlan");
             }
