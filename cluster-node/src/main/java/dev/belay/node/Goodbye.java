@@ -134,7 +134,7 @@ final class Goodbye {
                                                                     ::equals)
                                                     .isPresent();
                                     if (!isTakenOut && SystemState.isStopping()) {
-                                        say.run();
+                                        LastWords.keepLoggingDuring(say);
                                     }
                                     return Done.done();
                                 },

@@ -19,7 +19,16 @@ final class LastWords {
     /** What is still to be done before this process ends. */
     private static volatile Runnable last = () -> {};
 
+    private static final Object KEEP_LOGGING = new Object();
+
     private LastWords() {}
+
+    /** Keeps the log open during a step of an orderly exit that may take minutes. */
+    static void keepLoggingDuring(Runnable step) {
+        synchronized (KEEP_LOGGING) {
+            step.run();
+        }
+    }
 
     /** Does this before it halts, whoever lets it do that. */
     static void first(Runnable deed) {
@@ -65,7 +74,9 @@ final class LastWords {
                                             .toCompletableFuture()
                                             .completeOnTimeout(false, END_SECONDS, TimeUnit.SECONDS)
                                             .join();
-                                    write();
+                                    synchronized (KEEP_LOGGING) {
+                                        write();
+                                    }
                                 }));
     }
 
