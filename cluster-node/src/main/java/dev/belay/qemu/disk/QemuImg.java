@@ -24,7 +24,10 @@ public final class QemuImg {
     public static final long MIB = 1024 * 1024;
 
     /** Shorter runs of zeros are written, because each hole slows down later syncs. */
-    private static final String SMALLEST_HOLE = "1M";
+    private static final long SMALLEST_HOLE = MIB;
+
+    /** The unit in which {@link #dataBytes} counts. */
+    private static final long CLUSTER = 64 * 1024;
 
     private final String program;
     private final ImageEnd end;
@@ -136,7 +139,7 @@ public final class QemuImg {
                                     "-p",
                                     "-W",
                                     "-S",
-                                    SMALLEST_HOLE,
+                                    Long.toString(smallestHole(needed, size(disk), free)),
                                     "-f",
                                     disk.format(),
                                     "-O",
@@ -150,6 +153,12 @@ public final class QemuImg {
             Files.deleteIfExists(to);
             throw e;
         }
+    }
+
+    /** Filling small holes takes space, so they are kept unless the worst case fits. */
+    static long smallestHole(long dataBytes, long diskBytes, long freeBytes) {
+        long worstCase = Math.min(diskBytes, dataBytes * (SMALLEST_HOLE / CLUSTER));
+        return worstCase <= freeBytes ? SMALLEST_HOLE : CLUSTER;
     }
 
     /**
