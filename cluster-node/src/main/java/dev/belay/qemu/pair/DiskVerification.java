@@ -162,8 +162,8 @@ public final class DiskVerification {
      * Reports the peer as lost, because a copy that differs is not valid (safety.md 2). The resync
      * that follows includes the differences. Call it in the VM's turn.
      */
-    public void outdatePeer() throws IOException {
-        recordDifferences();
+    public void outdatePeer() {
+        markDifferences();
         half.loss().lost("verification found that its disk copy differs");
     }
 
@@ -172,6 +172,11 @@ public final class DiskVerification {
      * not change while it runs. Call it in the VM's turn.
      */
     public void recordDifferences() throws IOException {
+        markDifferences();
+        Files.writeString(record(half), "");
+    }
+
+    private void markDifferences() {
         check();
         var peer = half.state().partner().epoch();
         var marks =
@@ -182,7 +187,6 @@ public final class DiskVerification {
             half.qmp().addBitmap(quorum, PairCommand.differs(peer));
             marks.mark(k, quorum, chunks, () -> {});
         });
-        Files.writeString(record(half), "");
     }
 
     /** Whether the last verification of this primary found differences that are not repaired. */
