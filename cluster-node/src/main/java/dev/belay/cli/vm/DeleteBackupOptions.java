@@ -1,5 +1,6 @@
 package dev.belay.cli.vm;
 
+import dev.belay.cli.client.CliException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.backup.BackupList;
 import dev.belay.cli.client.ApiPaths;
@@ -30,24 +31,35 @@ final class DeleteBackupOptions {
     /** Runs after the deletion, so that a refused deletion removes nothing. */
     void cleanUp(Session session, String name, List<ObjectNode> snapshots)
             throws InterruptedException {
-        boolean isScheduled =
-                session.client().get("/backups").body().findValuesAsText("vm").contains(name);
-        if (isScheduled && removeSchedule) {
+        if (removeSchedule && isScheduled(session, name)) {
             session.client().change("DELETE", ApiPaths.vm(name) + "/backup/plan");
-        } else if (isScheduled) {
+        }
+        for (var snapshot : snapshots) {
+            new BackupList(session).remove(snapshot);
+        }
+        try {
+            reportWhatIsKept(session, name);
+        } catch (CliException e) {
+            // The deletion succeeded, so this must not change the exit code.
+            session.err().println("WARNING: Cannot list the VM's backups: " + e.getMessage());
+        }
+    }
+
+    private static boolean isScheduled(Session session, String name) throws InterruptedException {
+        return session.client().get("/backups").body().findValuesAsText("vm").contains(name);
+    }
+
+    private void reportWhatIsKept(Session session, String name) throws InterruptedException {
+        if (!removeSchedule && isScheduled(session, name)) {
             session.err()
                     .printf(
                             "Its backup schedule is kept, also for a new VM of that name. To remove it: belay vm backup %s --every never%n",
                             name);
         }
-        var list = new BackupList(session);
-        for (var snapshot : snapshots) {
-            list.remove(snapshot);
-        }
         // A VM that was running exists until it has stopped.
         var remaining = session.client().find(ApiPaths.vm(name) + "/backups");
         if (remaining.filter(answer -> !answer.body().isEmpty()).isPresent()
-                || list.isDeleted(name)) {
+                || new BackupList(session).isDeleted(name)) {
             session.err()
                     .println(
                             "To list the backups and snapshots that are kept: belay vm backups "

@@ -414,6 +414,7 @@ public final class VmCommand extends ApiCommand {
             var snapshots = backups.snapshots(session, name);
             var mirrored = session.client().find(ApiPaths.vm(name)).filter(VmCommand::isMirrored);
             var answer = session.client().change("DELETE", ApiPaths.vm(name) + "?force=" + force);
+            VmOutput.warn(session, answer.body());
             if (isGone(answer)) {
                 session.printLine(answer, () -> name + ": deleted.");
             } else {
