@@ -80,6 +80,19 @@ class RealGuestTest {
     }
 
     @Test
+    void serverShutdownKillsGuestThatIgnoresPowerButtonAfter30Seconds() {
+        var runRight = lab.right("web", 1);
+        var withoutOs = lab.spec("web", 1, List.of(DISK)).withBoot(Optional.empty());
+        var replicas = lab.hypervisor().replicas();
+        get(replicas.start(runRight, withoutOs, Past.NONE));
+
+        var killReason = get(replicas.stop(runRight.vm(), runRight.epoch(), StopMode.LEAVE));
+
+        assertThat(killReason.orElseThrow())
+                .matches("killed after 3\\d s: the guest did not shut down");
+    }
+
+    @Test
     void thatSwitchedItselfOffWhileNoNodeWatchedIsToldOfByTheNext() throws Exception {
         var right = start();
         lab.awaitEcho(1);
