@@ -89,7 +89,10 @@ class MissingQemuTest {
                 "case \" $* \" in *' --version '*) echo QEMU emulator version 11.99.0; exit ;; esac";
         try (var _ = with("alpha", System.getenv("BELAY_QEMU"))) {
             try (var _ = with("bravo", program("newer", newer))) {
+                // Start on the newer QEMU, because migration in the other direction is allowed.
+                cluster.tell("alpha", "/maintenance");
                 var guest = cluster.createWithALine("stays");
+                cluster.tell("alpha", "/activate");
                 var emptied = cluster.server("stays");
                 var epoch = cluster.epoch("stays");
 
