@@ -1,0 +1,111 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JavaType;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.introspect.BeanPropertyDefinition;
+import java.io.IOException;
+import java.lang.reflect.RecordComponent;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/** Lists the property names that one mapper writes and reads, without naming a class. */
+final class JsonNames {
+    private final String name;
+    private final ObjectMapper mapper;
+    private final Map<Class<?>, String> kryoIds;
+    private final Map<Class<?>, String> labels = new HashMap<>();
+    private final List<String> lines = new ArrayList<>();
+
+    JsonNames(String name, ObjectMapper mapper, Map<Class<?>, String> kryoIds) {
+        this.name = name;
+        this.mapper = mapper;
+        this.kryoIds = kryoIds;
+    }
+
+    /** Returns the type itself, or all its implementations if it is sealed. */
+    static Stream<Class<?>> implementations(Class<?> type) {
+        return type.isSealed()
+                ? Stream.of(type.getPermittedSubclasses()).flatMap(JsonNames::implementations)
+                : Stream.of(type);
+    }
+
+    /** Returns each type's Kryo ID, or else the first path by which it was reached. */
+    Map<Class<?>, String> labels() {
+        return labels;
+    }
+
+    List<String> lines() {
+        return lines;
+    }
+
+    /** Adds a type and all that it contains. */
+    void add(String label, Class<?> type) throws IOException {
+        visit(label, mapper.constructType(type));
+    }
+
+    private void visit(String path, JavaType type) throws IOException {
+        for (var argument : type.getBindings().getTypeParameters()) {
+            visit(path, argument);
+        }
+        if (type.isArrayType()) {
+            visit(path, type.getContentType());
+        }
+        var raw = type.getRawClass();
+        assertThat(type.isJavaLangObject()).as("%s has no static type", path).isFalse();
+        var label = kryoIds.getOrDefault(raw, path);
+        if (raw.getName().startsWith("dev.belay.") && labels.putIfAbsent(raw, label) == null) {
+            lines.add("json %s %s %s".formatted(name, label, layout(label, type)));
+        }
+    }
+
+    private String layout(String label, JavaType type) throws IOException {
+        var raw = type.getRawClass();
+        if (raw.isEnum()) {
+            return Stream.of(raw.getEnumConstants())
+                    .map(constant -> mapper.<JsonNode>valueToTree(constant).asText())
+                    .sorted()
+                    .toList()
+                    .toString();
+        }
+        if (raw.isSealed()) {
+            for (var implementation : implementations(raw).toList()) {
+                add(label, implementation);
+            }
+            return "sealed";
+        }
+        assertThat(raw.isRecord()).as("%s is a record", raw).isTrue();
+        var scalar = mapper.getSerializationConfig().introspect(type).findJsonValueAccessor();
+        if (scalar != null) {
+            return "as " + scalar.getRawType().getSimpleName();
+        }
+        var written = written(label, type);
+        var read =
+                mapper.getDeserializationConfig().introspect(type).findProperties().stream()
+                        .filter(BeanPropertyDefinition::hasConstructorParameter)
+                        .map(it -> it.getName() + "@" + it.getConstructorParameter().getIndex())
+                        .toList();
+        return written + (read.equals(written) ? "" : " reads " + read);
+    }
+
+    private List<String> written(String label, JavaType type) throws IOException {
+        var components =
+                Stream.of(type.getRawClass().getRecordComponents())
+                        .map(RecordComponent::getName)
+                        .toList();
+        var written = new ArrayList<String>();
+        var serializer = mapper.getSerializerProviderInstance().findValueSerializer(type, null);
+        for (var properties = serializer.properties(); properties.hasNext(); ) {
+            var property = properties.next();
+            int position = components.indexOf(property.getMember().getName());
+            written.add(property.getName() + (position < 0 ? "()" : "@" + position));
+            visit(label + "." + property.getName(), property.getType());
+        }
+        return written;
+    }
+}

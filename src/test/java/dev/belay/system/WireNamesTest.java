@@ -1,0 +1,158 @@
+package dev.belay.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.Main;
+import dev.belay.cluster.QuickSplitBrainResolver;
+import dev.belay.cluster.Singletons;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.access.AccessInput;
+import dev.belay.decision.access.RevokedSessions;
+import dev.belay.decision.backup.BackupPlanInput;
+import dev.belay.decision.cluster.ClusterInput;
+import dev.belay.decision.drill.plan.DrillPlanInput;
+import dev.belay.decision.encryption.EncryptionInput;
+import dev.belay.decision.image.ImageInput;
+import dev.belay.decision.membership.MembershipInput;
+import dev.belay.decision.server.ServerInput;
+import dev.belay.model.Incarnation;
+import dev.belay.model.JournalGuard;
+import dev.belay.model.ServerName;
+import dev.belay.persistence.kryo.KryoNames;
+import dev.belay.persistence.kryo.KryoSerializer;
+import dev.belay.qemu.host.QemuBuild;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Compares every name that other nodes, stored data or clients depend on with a golden list. The
+ * list has no other Java names, so a safe rename leaves it unchanged.
+ *
+ * <p>Components are listed in serialized order, each as {@code name@declaredPosition}.
+ */
+class WireNamesTest {
+    private static final Path GOLDEN = Path.of("resources/wire-names.txt");
+
+    /** Their type names are stored in audit events, and in the event that ends a replica. */
+    private static final List<Class<?>> INPUTS =
+            List.of(
+                    VmInput.class,
+                    ServerInput.Request.class,
+                    ClusterInput.class,
+                    AccessInput.class,
+                    RevokedSessions.RevokeSession.class,
+                    BackupPlanInput.class,
+                    DrillPlanInput.class,
+                    EncryptionInput.class,
+                    ImageInput.class,
+                    MembershipInput.class);
+
+    private final KryoNames kryo = new KryoNames();
+    private final List<String> lines = new ArrayList<>();
+
+    /** Maps the labels in the list back to classes, for whoever reads a failure. */
+    private final Set<String> legend = new TreeSet<>();
+
+    @Test
+    void wireNamesMatchTheGoldenList() throws Exception {
+        lines.addAll(kryo.lines());
+        kryo.labels().forEach((type, label) -> explain("kryo", type, label));
+        addJson();
+        addTypeNames();
+        addRecordTexts();
+        addClusterNames();
+        lines.sort(Comparator.naturalOrder());
+        Files.write(Path.of("target/wire-classes.txt"), legend);
+        Files.write(Path.of("target/wire-names.txt"), lines);
+
+        var golden = Files.readAllLines(GOLDEN);
+        assertThat(Stream.concat(missing("- ", golden, lines), missing("+ ", lines, golden)))
+                .as("changes to %s; see docs/developer/wire-names.md", GOLDEN)
+                .isEmpty();
+    }
+
+    private static Stream<String> missing(String sign, List<String> expected, List<String> actual) {
+        var rest = new ArrayList<>(expected);
+        actual.forEach(rest::remove);
+        return rest.stream().map(line -> "\n" + sign + line);
+    }
+
+    private void explain(String kind, Class<?> type, String label) {
+        legend.add(kind + " " + type.getName() + " " + label);
+    }
+
+    private void addJson() throws IOException, ReflectiveOperationException {
+        var mappers = new ArrayList<JsonNames>();
+        for (var line : Files.readAllLines(Path.of("resources/json-roots.txt"))) {
+            if (line.isEmpty() || line.startsWith("#")) {
+                continue;
+            }
+            var fields = line.split(" ", -1);
+            var type = Class.forName(fields[2]);
+            if (fields[0].equals("mapper")) {
+                mappers.add(new JsonNames(fields[1], mapperOf(type), kryo.labels()));
+            } else {
+                mappers.getLast().add(fields[1], type);
+            }
+        }
+        var api = mappers.getFirst();
+        for (var event : kryo.events()) {
+            api.add("event", event);
+        }
+        for (var mapper : mappers) {
+            lines.addAll(mapper.lines());
+            mapper.labels().forEach((type, label) -> explain("json", type, label));
+        }
+    }
+
+    private static ObjectMapper mapperOf(Class<?> owner) throws IllegalAccessException {
+        var field =
+                Stream.of(owner.getDeclaredFields())
+                        .filter(it -> ObjectMapper.class.isAssignableFrom(it.getType()))
+                        .findFirst()
+                        .orElseThrow();
+        field.setAccessible(true);
+        return (ObjectMapper) Objects.requireNonNull(field.get(null));
+    }
+
+    private void addTypeNames() {
+        var inputs = INPUTS.stream().flatMap(JsonNames::implementations).distinct();
+        for (var type : Stream.concat(kryo.events().stream(), inputs).toList()) {
+            var label = kryo.labels().getOrDefault(type, "local");
+            lines.add("type " + label + " " + type.getSimpleName());
+            explain("type", type, label);
+        }
+    }
+
+    private void addRecordTexts() throws ReflectiveOperationException {
+        // Voters store the text of a refused guard, and their states must be identical.
+        for (var type : JsonNames.implementations(JournalGuard.class).toList()) {
+            var guard =
+                    type.getConstructor(ServerName.class, Incarnation.class)
+                            .newInstance(new ServerName("alpha"), new Incarnation(1));
+            lines.add("text " + guard);
+            explain("text", type, "guard");
+        }
+        // Hashed into the names of the files that record passed self-tests.
+        lines.add("text " + new QemuBuild(Path.of("qemu"), 1, 2));
+    }
+
+    private void addClusterNames() {
+        // Pekko compares the downing provider when a node joins.
+        lines.add("class " + QuickSplitBrainResolver.class.getName());
+        // The command line recognizes a node's process by its main class.
+        lines.add("class " + Main.class.getName());
+        lines.add("serializer " + KryoSerializer.IDENTIFIER);
+        Singletons.ALL.forEach(singleton -> lines.add("entity " + singleton.persistenceId()));
+    }
+}
