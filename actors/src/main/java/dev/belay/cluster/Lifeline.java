@@ -12,7 +12,9 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -20,6 +22,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.IntConsumer;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,6 +48,7 @@ import org.slf4j.LoggerFactory;
  *  belay/1 remember VERSION                (the same; the cluster is about to get that version)
  *  belay/1 qemus                           belay/1 qemus USABLE,… RUNNING,…
  *  belay/1 qemu VM EPOCH                   belay/1 qemu BUILD
+ *  belay/1 machine VM EPOCH                belay/1 machine TYPE
  *  (anything else, or no quorum)           belay/1 refused WHY
  * </pre>
  */
@@ -62,6 +66,9 @@ public final class Lifeline implements AutoCloseable {
     static final String GUARDED = ASK_ENDPOINT + " GUARDED";
     static final String ASK_LEAVING = VERSION + " leaving";
     static final String LEAVING = ASK_LEAVING + " YES";
+    private static final String USAGE =
+            VERSION
+                    + " refused expected 'look', 'removed UID', 'renew ID SERVER INCARNATION', 'time', 'endpoint', 'leaving', 'remember VERSION' or, of a server, 'qemus'";
 
     /**
      * Where nodes listen for this, each on its cluster address.
@@ -137,20 +144,31 @@ public final class Lifeline implements AutoCloseable {
 
     private final ServerSocket socket;
     private final Supplier<Here> here;
-    private final DisarmCountdown disarm;
     private final Semaphore connections = new Semaphore(MOST_CONNECTIONS);
+    private final Map<String, UnaryOperator<String>> handlers = new ConcurrentHashMap<>();
     private volatile @Nullable LeaseAuthority journal;
-    private volatile LongConsumer removed = _ -> {};
-    private volatile boolean openToAll;
-    private volatile boolean leaving;
-    private volatile Supplier<String> report = () -> NodeReport.ASK + " UNKNOWN";
-    private volatile IntConsumer rise = _ -> {};
-    private volatile @Nullable QemuBuilds qemus;
 
     private Lifeline(ServerSocket socket, Supplier<Here> here, DisarmCountdown disarm) {
         this.socket = socket;
         this.here = here;
-        this.disarm = disarm;
+        register(VERSION + " look", _ -> here.get().line());
+        register(VERSION + " renew ", line -> renew(line.split(" ")));
+        register(ASK_TIME, _ -> new Time(System.currentTimeMillis(), disarm.rest()).line());
+        // Defaults, which the node replaces later.
+        register(ASK_LEAVING, _ -> ASK_LEAVING + " NO");
+        register(NodeReport.ASK, _ -> NodeReport.ASK + " UNKNOWN");
+        endpointIs(false);
+        onRemoved(_ -> {});
+        onRise(_ -> {});
+    }
+
+    /**
+     * Sets or replaces the handler that maps a request to its reply. Handlers run concurrently.
+     *
+     * @param request a whole line, or {@code "belay/1 COMMAND "} to match any arguments
+     */
+    void register(String request, UnaryOperator<String> handler) {
+        handlers.put(request, handler);
     }
 
     /**
@@ -185,14 +203,14 @@ public final class Lifeline implements AutoCloseable {
      *     the cluster
      */
     public void onRemoved(LongConsumer heard) {
-        removed = heard;
+        register(VERSION + " removed ", line -> removed(line.split(" "), heard));
     }
 
     /**
      * @param open whether this node's API answers anybody who reaches it
      */
     public void endpointIs(boolean open) {
-        openToAll = open;
+        register(ASK_ENDPOINT, _ -> open ? OPEN : GUARDED);
     }
 
     /**
@@ -200,21 +218,25 @@ public final class Lifeline implements AutoCloseable {
      *     asks for that, and waits until it returns
      */
     public void onRise(IntConsumer remember) {
-        rise = remember;
+        // Versions that this build does not know have no handler, and are refused.
+        for (int i = ClusterVersion.FIRST + 1; i <= ClusterVersion.NEWEST; i++) {
+            int version = i;
+            register(RememberedVersion.question(i), line -> remembered(line, version, remember));
+        }
     }
 
     /** From now on other nodes hear in which QEMUs this server's VMs run. */
     public void qemusAre(QemuBuilds builds) {
-        qemus = builds;
+        QemusOfOthers.registerHandlers(this, builds);
     }
 
     /** From now on this node says that its machine is being shut down. */
     public void leaves() {
-        leaving = true;
+        register(ASK_LEAVING, _ -> LEAVING);
     }
 
     public void reportIs(Supplier<NodeReport> own) {
-        report = () -> own.get().line();
+        register(NodeReport.ASK, _ -> own.get().line());
     }
 
     public int port() {
@@ -264,41 +286,12 @@ public final class Lifeline implements AutoCloseable {
     }
 
     private String answer(String line) {
-        var words = line.split(" ");
-        if (line.equals(VERSION + " look")) {
-            return here.get().line();
-        }
-        if (line.equals(ASK_TIME)) {
-            return new Time(System.currentTimeMillis(), disarm.rest()).line();
-        }
-        if (line.equals(ASK_ENDPOINT)) {
-            return openToAll ? OPEN : GUARDED;
-        }
-        if (line.equals(NodeReport.ASK)) {
-            return report.get();
-        }
-        if (line.equals(ASK_LEAVING)) {
-            return leaving ? LEAVING : ASK_LEAVING + " NO";
-        }
-        var version = RememberedVersion.asked(line);
-        if (version.isPresent()) {
-            return remembered(line, version.getAsInt());
-        }
-        var builds = qemus;
-        if (builds != null && QemusOfOthers.isAsked(line)) {
-            return QemusOfOthers.answer(line, builds);
-        }
-        if (words.length == 3 && line.startsWith(VERSION + " removed ")) {
-            return removed(words[2]);
-        }
-        if (words.length == 5 && words[0].equals(VERSION) && words[1].equals("renew")) {
-            return renew(words);
-        }
-        return VERSION
-                + " refused expected 'look', 'removed UID', 'renew ID SERVER INCARNATION', 'time', 'endpoint', 'leaving', 'remember VERSION' or, of a server, 'qemus'";
+        var command = line.substring(0, line.indexOf(' ', VERSION.length() + 1) + 1);
+        var handler = handlers.get(handlers.containsKey(line) ? line : command);
+        return handler == null ? USAGE : handler.apply(line);
     }
 
-    private String remembered(String line, int version) {
+    private static String remembered(String line, int version, IntConsumer rise) {
         try {
             rise.accept(version);
             return line;
@@ -308,16 +301,22 @@ public final class Lifeline implements AutoCloseable {
         }
     }
 
-    private String removed(String uid) {
+    private String removed(String[] tokens, LongConsumer listener) {
+        if (tokens.length != 3) {
+            return USAGE;
+        }
         try {
-            removed.accept(Long.parseLong(uid));
+            listener.accept(Long.parseLong(tokens[2]));
             return here.get().line();
         } catch (NumberFormatException e) {
-            return VERSION + " refused not a UID: " + uid;
+            return VERSION + " refused not a UID: " + tokens[2];
         }
     }
 
     private String renew(String[] words) {
+        if (words.length != 5) {
+            return USAGE;
+        }
         var authority = journal;
         if (authority == null) {
             return VERSION + " refused the journal is not up here yet";

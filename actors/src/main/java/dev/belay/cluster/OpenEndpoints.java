@@ -1,38 +1,27 @@
 package dev.belay.cluster;
 
 import dev.belay.model.ServerName;
-import dev.belay.os.PeriodicTask;
-import java.io.IOException;
-import java.util.Map;
+import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Which nodes' APIs answer anybody who reaches them, as each says of itself over its {@link
  * Lifeline}. For people: nothing is decided by it.
  */
-public final class OpenEndpoints {
-    private final NodeDirectory directory;
-    private final int port;
-    private final Map<ServerName, Boolean> open = new ConcurrentHashMap<>();
+public final class OpenEndpoints extends PeerPoller<Boolean> {
+    private volatile boolean own;
 
     /**
      * @param port that of the other nodes' lifelines
      * @param own whether this node's API answers anybody
      */
     public OpenEndpoints(NodeDirectory directory, int port, boolean own) {
-        this.directory = directory;
-        this.port = port;
-        open.put(directory.self(), own);
+        super(directory, port, Lifeline.ASK_ENDPOINT, Eviction.IF_UNREACHABLE_OR_INVALID);
+        this.own = own;
     }
 
     public void ownIs(boolean isOpen) {
-        open.put(directory.self(), isOpen);
-    }
-
-    /** Returns the task that polls the other nodes. */
-    public PeriodicTask task() {
-        return AskingOthers.task("open-endpoints", directory, this::ask);
+        own = isOpen;
     }
 
     /**
@@ -40,18 +29,12 @@ public final class OpenEndpoints {
      * know.
      */
     public Optional<Boolean> isOpen(ServerName node) {
-        return Optional.ofNullable(open.get(node));
+        return node.equals(directory.self()) ? Optional.of(own) : cached(node);
     }
 
-    void ask(NodeDirectory.Node other) {
-        try {
-            switch (AskingOthers.answer(other, port, Lifeline.ASK_ENDPOINT)) {
-                case Lifeline.OPEN -> open.put(other.name(), true);
-                case Lifeline.GUARDED -> open.put(other.name(), false);
-                case String _ -> open.remove(other.name());
-            }
-        } catch (IOException _) {
-            open.remove(other.name());
-        }
+    @Override
+    Optional<Boolean> onReply(ServerName peer, String reply, Duration roundTrip) {
+        boolean isOpen = reply.equals(Lifeline.OPEN);
+        return isOpen || reply.equals(Lifeline.GUARDED) ? Optional.of(isOpen) : Optional.empty();
     }
 }

@@ -5,18 +5,17 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
 /**
  * Which builds of QEMU the other servers have, as each says of itself over its {@link Lifeline}.
  * What a server said last holds while it does not answer: it comes back with what it had.
  */
-public final class QemusOfOthers implements OtherQemus {
+public final class QemusOfOthers extends PeerPoller<QemusOfOthers.Stock> implements OtherQemus {
     private static final String ASK = Lifeline.VERSION + " qemus";
     private static final String ASK_ONE = Lifeline.VERSION + " qemu ";
     private static final String ASK_MACHINE = Lifeline.VERSION + " machine ";
@@ -25,23 +24,18 @@ public final class QemusOfOthers implements OtherQemus {
     /** More would not fit into one line. */
     private static final int MOST = 4;
 
-    private record Stock(List<String> usable, List<String> running) {}
-
-    private final NodeDirectory directory;
-    private final int port;
-    private final Map<ServerName, Stock> told = new ConcurrentHashMap<>();
+    record Stock(List<String> usable, List<String> running) {}
 
     /**
      * @param port that of the other nodes' lifelines
      */
     public QemusOfOthers(NodeDirectory directory, int port) {
-        this.directory = directory;
-        this.port = port;
+        super(directory, port, ASK, Eviction.NEVER);
     }
 
     /** Asks the other nodes again and again, until the process ends. */
     public void start() {
-        AskingOthers.task("qemus-of-others", directory, this::ask).start();
+        task().start();
     }
 
     @Override
@@ -56,8 +50,7 @@ public final class QemusOfOthers implements OtherQemus {
 
     /** Those that are still in the cluster. */
     private Stream<Stock> others() {
-        return directory.servers().stream()
-                .flatMap(node -> Stream.ofNullable(told.get(node.name())));
+        return directory.servers().stream().flatMap(node -> cached(node.name()).stream());
     }
 
     @Override
@@ -82,26 +75,21 @@ public final class QemusOfOthers implements OtherQemus {
         }
     }
 
-    void ask(NodeDirectory.Node other) {
-        try {
-            var words = AskingOthers.answer(other, port, ASK).split(" ");
-            if (words.length == 4 && ASK.equals(words[0] + " " + words[1])) {
-                told.put(other.name(), new Stock(builds(words[2]), builds(words[3])));
-            }
-        } catch (IOException _) {
-            // Whether that node is lost is for others to say.
-        }
+    @Override
+    Optional<Stock> onReply(ServerName peer, String reply, Duration roundTrip) {
+        var tokens = reply.split(" ");
+        return tokens.length == 4 && reply.startsWith(ASK + " ")
+                ? Optional.of(new Stock(builds(tokens[2]), builds(tokens[3])))
+                : Optional.empty();
     }
 
-    static boolean isAsked(String line) {
-        return line.equals(ASK) || line.startsWith(ASK_ONE) || line.startsWith(ASK_MACHINE);
+    static void registerHandlers(Lifeline lifeline, QemuBuilds own) {
+        lifeline.register(ASK, _ -> ASK + " " + line(own.usable()) + " " + line(own.running()));
+        lifeline.register(ASK_ONE, line -> answer(line, own));
+        lifeline.register(ASK_MACHINE, line -> answer(line, own));
     }
 
-    /** This server's answer to a line that {@link #isAsked}. */
-    static String answer(String line, QemuBuilds own) {
-        if (line.equals(ASK)) {
-            return ASK + " " + line(own.usable()) + " " + line(own.running());
-        }
+    private static String answer(String line, QemuBuilds own) {
         var words = line.split(" ");
         if (words.length != 4) {
             return Lifeline.VERSION + " refused expected '%s VM EPOCH'".formatted(words[1]);

@@ -3,8 +3,6 @@ package dev.belay.cluster;
 import dev.belay.model.ServerName;
 import java.io.IOException;
 import java.util.List;
-import java.util.OptionalInt;
-import java.util.stream.IntStream;
 
 /**
  * Before the cluster gets a version, each node remembers that in its data folder. So no build that
@@ -17,13 +15,6 @@ public final class RememberedVersion {
 
     static String question(int version) {
         return ASK + version;
-    }
-
-    /** Returns the version that a line asks this node to remember, if this build knows it. */
-    static OptionalInt asked(String line) {
-        return IntStream.rangeClosed(ClusterVersion.FIRST + 1, ClusterVersion.NEWEST)
-                .filter(version -> line.equals(question(version)))
-                .findFirst();
     }
 
     /**

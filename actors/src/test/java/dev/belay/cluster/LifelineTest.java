@@ -23,6 +23,8 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Lifelines over real sockets on loopback addresses, each standing for a server. */
 class LifelineTest {
@@ -182,6 +184,32 @@ class LifelineTest {
             var in = Lifeline.reader(asking);
             assertThat(Lifeline.readLine(in)).startsWith("belay/1 refused ");
             assertThat(Lifeline.readLine(in)).isEqualTo("belay/1 here alpha run 7 2500");
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "belay/1 endpoint, endpoint GUARDED",
+        "belay/1 leaving, leaving NO",
+        "belay/1 report, report UNKNOWN",
+        "belay/1 remember 2, remember 2",
+        "belay/1 removed 5, here alpha",
+        "belay/1 removed x, refused not a UID: x",
+        "belay/1 renew 1 alpha 7, refused the journal is not up",
+        "belay/1 renew 1 alpha, refused expected",
+        "belay/1 removed 5 6, refused expected",
+        "belay/1 remember 1, refused expected",
+        "belay/1 look again, refused expected",
+        "belay/1 qemus, refused expected",
+        "belay/2 look, refused expected",
+        "'', refused expected"
+    })
+    void startingNodeRepliesWithDefaultsAndRefusesMalformedRequests(String request, String reply)
+            throws IOException {
+        try (var lifeline = open(ALPHA, 0);
+                var client = new Socket("127.0.0.1", lifeline.port())) {
+            client.getOutputStream().write((request + "\n").getBytes(Lifeline.ASCII));
+            assertThat(Lifeline.readLine(Lifeline.reader(client))).startsWith("belay/1 " + reply);
         }
     }
 

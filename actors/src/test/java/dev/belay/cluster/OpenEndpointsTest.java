@@ -47,7 +47,7 @@ class OpenEndpointsTest {
         await().atMost(Duration.ofSeconds(60))
                 .until(
                         () -> {
-                            endpoints.ask(BRAVO);
+                            endpoints.poll(BRAVO);
                             return endpoints.isOpen(BRAVO.name());
                         },
                         answer::equals);

@@ -54,7 +54,7 @@ class QemusOfOthersTest {
             var directory = new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO));
             var others = new QemusOfOthers(directory, bravo.port());
 
-            others.ask(BRAVO);
+            others.poll(BRAVO);
             assertThat(others.areEverywhere("11.2.0-c")).as("nobody says no").isTrue();
             assertThat(others.of(WEB)).as("as from an older node").isEmpty();
 
@@ -62,7 +62,7 @@ class QemusOfOthersTest {
             // Who answers late counts as one that does not answer.
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> {
-                        others.ask(BRAVO);
+                        others.poll(BRAVO);
                         return others.areRunning("11.1.3-a");
                     });
             assertThat(others.areEverywhere("11.1.4-b")).isTrue();
@@ -81,7 +81,7 @@ class QemusOfOthersTest {
                     .isEmpty();
 
             bravo.close();
-            others.ask(BRAVO);
+            others.poll(BRAVO);
             assertThat(others.areEverywhere("11.2.0-c")).as("as it said last").isFalse();
             directory.become(List.of(ALPHA));
             assertThat(others.areEverywhere("11.2.0-c")).as("it was removed").isTrue();
@@ -102,7 +102,7 @@ class QemusOfOthersTest {
             bravo.qemusAre(QemuBuilds.NONE);
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> {
-                        others.ask(BRAVO);
+                        others.poll(BRAVO);
                         return !others.areEverywhere("11.2.0-c");
                     });
             assertThat(others.of(WEB)).isEmpty();

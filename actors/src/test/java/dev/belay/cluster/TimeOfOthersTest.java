@@ -42,7 +42,7 @@ class TimeOfOthersTest {
 
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> {
-                        time.ask(BRAVO);
+                        time.poll(BRAVO);
                         return own.left(3).isPresent() && time.ahead(BRAVO.name()).isEmpty();
                     });
 
@@ -71,7 +71,7 @@ class TimeOfOthersTest {
             // It may take up one more connection, for which it waited already.
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> {
-                        time.ask(BRAVO);
+                        time.poll(BRAVO);
                         return time.ahead(BRAVO.name()).isEmpty();
                     });
         }
@@ -90,7 +90,7 @@ class TimeOfOthersTest {
         return await().atMost(Duration.ofSeconds(60))
                 .until(
                         () -> {
-                            time.ask(BRAVO);
+                            time.poll(BRAVO);
                             return time.ahead(BRAVO.name());
                         },
                         Optional::isPresent)

@@ -1,0 +1,73 @@
+package dev.belay.cluster;
+
+import dev.belay.model.ServerName;
+import dev.belay.os.PeriodicTask;
+import dev.belay.os.TimeMark;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** Periodically sends one request to each peer's {@link Lifeline}, and caches the replies. */
+public abstract class PeerPoller<T> {
+    private static final Duration INTERVAL = Duration.ofSeconds(5);
+
+    /** When a failed poll removes the peer's cached value. */
+    enum Eviction {
+        NEVER,
+        IF_UNREACHABLE,
+        IF_UNREACHABLE_OR_INVALID
+    }
+
+    final NodeDirectory directory;
+    final int port;
+    private final String request;
+    private final Eviction eviction;
+    private final Map<ServerName, T> cache = new ConcurrentHashMap<>();
+
+    PeerPoller(NodeDirectory directory, int port, String request, Eviction eviction) {
+        this.directory = directory;
+        this.port = port;
+        this.request = request;
+        this.eviction = eviction;
+    }
+
+    /** Returns the value to cache, or empty for an invalid reply such as an old node's refusal. */
+    abstract Optional<T> onReply(ServerName peer, String reply, Duration roundTrip);
+
+    /** Returns the polling task, which the caller starts. */
+    public final PeriodicTask task() {
+        var name = request.replace(Lifeline.VERSION + " ", "poll-");
+        return new PeriodicTask(
+                name, "query the other nodes", Duration.ZERO, () -> INTERVAL, this::pollAll);
+    }
+
+    final Optional<T> cached(ServerName peer) {
+        return Optional.ofNullable(cache.get(peer));
+    }
+
+    final void pollAll() {
+        directory.nodes().stream()
+                .filter(node -> !node.name().equals(directory.self()))
+                .forEach(this::poll);
+    }
+
+    final void poll(NodeDirectory.Node peer) {
+        try {
+            var sentAt = TimeMark.now();
+            var reply = AskingOthers.answer(peer, port, request);
+            var value = onReply(peer.name(), reply, sentAt.elapsed());
+            if (value.isPresent()) {
+                cache.put(peer.name(), value.get());
+            } else if (eviction == Eviction.IF_UNREACHABLE_OR_INVALID) {
+                cache.remove(peer.name());
+            }
+        } catch (IOException _) {
+            // Not reported: detecting failed nodes is the job of Membership.
+            if (eviction != Eviction.NEVER) {
+                cache.remove(peer.name());
+            }
+        }
+    }
+}
