@@ -27,6 +27,7 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
@@ -107,7 +108,7 @@ public final class ClusterModel implements AutoCloseable {
     private record Seen(long changes, ClusterView view) {}
 
     /** Since when each node has answered, on this node's clock that never jumps. */
-    private volatile Map<ServerName, Long> answering = Map.of();
+    private volatile Map<ServerName, TimeMark> answering = Map.of();
 
     private volatile Map<ServerName, List<ServerName>> cut = Map.of();
     private volatile Runnable stopListening = () -> {};
@@ -294,8 +295,8 @@ public final class ClusterModel implements AutoCloseable {
      * @param heard nodes that this node or others on the side of the majority hear
      */
     public void reachable(Set<ServerName> now, Set<ServerName> heard) {
-        var since = new HashMap<ServerName, Long>();
-        heard.forEach(name -> since.put(name, answering.getOrDefault(name, System.nanoTime())));
+        var since = new HashMap<ServerName, TimeMark>();
+        heard.forEach(name -> since.put(name, answering.getOrDefault(name, TimeMark.now())));
         answering = Map.copyOf(since);
         if (!reachable.equals(now)) {
             reachable = Set.copyOf(now);
@@ -340,7 +341,7 @@ public final class ClusterModel implements AutoCloseable {
      */
     private boolean isAway(RunRight half) {
         var since = answering.get(half.server());
-        boolean answers = since != null && System.nanoTime() - since > TOGETHER_AGAIN.toNanos();
+        boolean answers = since != null && since.isOlderThan(TOGETHER_AGAIN);
         return !answers
                 && servers.get(half.server()) instanceof ServerState.Known known
                 && known.server().incarnation().equals(half.incarnation());

@@ -2,6 +2,7 @@ package dev.belay.cluster;
 
 import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.model.ServerName;
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.function.Predicate;
@@ -40,13 +41,12 @@ public record LastVote(
 
     /** Returns when this node may go, at the latest after {@code limit}. Blocks. */
     public void keep(Duration limit) throws InterruptedException {
-        long start = System.nanoTime();
+        var start = TimeMark.now();
         var told = Need.NOTHING;
         while (true) {
             var need = need();
             var longest = need == Need.MAJORITY ? FOR_OTHERS_TO_BEGIN : limit;
-            if (need == Need.NOTHING
-                    || System.nanoTime() - start >= Math.min(longest.toNanos(), limit.toNanos())) {
+            if (need == Need.NOTHING || start.isOlderThan(longest) || start.isOlderThan(limit)) {
                 return;
             }
             if (need != told) {

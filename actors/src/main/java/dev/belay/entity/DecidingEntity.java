@@ -2,6 +2,7 @@ package dev.belay.entity;
 
 import dev.belay.decision.Decision;
 import dev.belay.decision.access.Asked;
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -192,7 +193,7 @@ public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior
     }
 
     protected final Effect<Object, S> run(S state, I input, Consumer<Reply<S>> answer) {
-        long heard = System.nanoTime();
+        var heard = TimeMark.now();
         return switch (decide(state, input)) {
             case Decision.Accepted<E, A>(var events, var actions) ->
                     store(
@@ -219,7 +220,7 @@ public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior
      * of a burst would wait for one write per earlier input.
      */
     protected final Effect<Object, S> runAll(S state, List<I> inputs) {
-        long heard = System.nanoTime();
+        var heard = TimeMark.now();
         var now = state;
         var events = new ArrayList<E>();
         var actions = new ArrayList<A>();
@@ -243,11 +244,11 @@ public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior
     }
 
     /**
-     * @param heard when processing of the input began, from System.nanoTime
+     * @param heard when processing of the input began
      * @param last runs after everything else, even on failure
      */
     private Effect<Object, S> store(
-            List<E> events, List<A> actions, long heard, Consumer<S> then, Runnable last) {
+            List<E> events, List<A> actions, TimeMark heard, Consumer<S> then, Runnable last) {
         EffectFactories<Object, S> effects = Effect();
         var all = new ArrayList<Object>(events);
         if (!events.isEmpty()) {
@@ -258,7 +259,7 @@ public abstract class DecidingEntity<M, I, E, S, A> extends EventSourcedBehavior
             try {
                 stored(after);
                 actions.forEach(this::carryOut);
-                sent(actions, Duration.ofNanos(System.nanoTime() - heard));
+                sent(actions, heard.elapsed());
                 then.accept(after);
             } finally {
                 last.run();

@@ -12,7 +12,7 @@ final class ProcessActivity {
 
     private final ProcessHandle process;
     private String counters = "";
-    private long changedAt = System.nanoTime();
+    private TimeMark changedAt = TimeMark.now();
     private long bytes;
 
     ProcessActivity(ProcessHandle process) {
@@ -26,7 +26,7 @@ final class ProcessActivity {
         var now = io + process.info().totalCpuDuration();
         if (!now.equals(counters)) {
             counters = now;
-            changedAt = System.nanoTime();
+            changedAt = TimeMark.now();
             bytes =
                     TRANSFERRED
                             .matcher(io)
@@ -34,7 +34,7 @@ final class ProcessActivity {
                             .mapToLong(found -> Long.parseLong(found.group(1)))
                             .reduce(bytes, Math::max);
         }
-        return Duration.ofNanos(System.nanoTime() - changedAt);
+        return changedAt.elapsed();
     }
 
     /** Returns the bytes read or the bytes written, whichever was more at the last reading. */

@@ -67,11 +67,11 @@ public final class Waiting {
     }
 
     public static boolean until(Duration limit, long pollMillis, BooleanSupplier condition) {
-        for (var end = System.nanoTime() + limit.toNanos(); ; ) {
+        for (var end = TimeMark.after(limit); ; ) {
             if (condition.getAsBoolean()) {
                 return true;
             }
-            if (System.nanoTime() > end || !millis(pollMillis)) {
+            if (end.hasPassed() || !millis(pollMillis)) {
                 return false;
             }
         }

@@ -15,6 +15,7 @@ import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.Failures;
+import dev.belay.os.TimeMark;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -169,14 +170,14 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     }
 
     private void launch(RunRight right, VmSpec spec, Past past) {
-        long began = System.nanoTime();
+        var began = TimeMark.now();
         getContext()
                 .pipeToSelf(
                         replicas.start(right, spec, past),
                         (status, failure) ->
                                 status == null
                                         ? failed(right, failure)
-                                        : started(status, (System.nanoTime() - began) / 1_000_000));
+                                        : started(status, began.elapsed().toMillis()));
     }
 
     private void prepare(ReplicaCommand.Prepare order) {

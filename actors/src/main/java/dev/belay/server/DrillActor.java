@@ -1,5 +1,6 @@
 package dev.belay.server;
 
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.Optional;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -54,8 +55,8 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
     private final TimerScheduler<Message> timers;
     private final Isolation isolation;
 
-    /** Until when this server is kept for a drill, by {@link System#nanoTime}. */
-    private long busyUntil = System.nanoTime();
+    /** Until when this server is kept for a drill. */
+    private TimeMark busyUntil = TimeMark.now();
 
     private boolean isReady;
 
@@ -153,11 +154,11 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
     }
 
     private boolean isBusy() {
-        return busyUntil - System.nanoTime() > 0;
+        return !busyUntil.hasPassed();
     }
 
     private void keepFor(Duration time) {
-        busyUntil = System.nanoTime() + time.toNanos();
+        busyUntil = TimeMark.after(time);
     }
 
     private static Consent busy() {

@@ -2,6 +2,7 @@ package dev.belay.node;
 
 import dev.belay.cluster.ClusterFormation;
 import dev.belay.cluster.NodeDirectory;
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
@@ -83,7 +84,7 @@ final class ClusterJoiner {
             register();
             // Without itself in the list a node never founds a cluster on its own account.
             Cluster.get(system).manager().tell(new JoinSeedNodes(others()));
-            long lookUntil = System.nanoTime() + look.toNanos();
+            var lookUntil = TimeMark.after(look);
             var left = new LeftBehind();
             while (!isMember()) {
                 // The one that took this node in may have gone before it made it a member.
@@ -102,7 +103,7 @@ final class ClusterJoiner {
                     register();
                 }
                 // Where every voter booted anew there is nothing to look for.
-                askToFound(System.nanoTime() < lookUntil);
+                askToFound(!lookUntil.hasPassed());
                 awaitMembership(BETWEEN_TRIES);
             }
             insist(() ->
@@ -127,8 +128,8 @@ final class ClusterJoiner {
     }
 
     private void awaitMembership(Duration atMost) throws InterruptedException {
-        long deadline = System.nanoTime() + atMost.toNanos();
-        while (!isMember() && System.nanoTime() < deadline) {
+        var deadline = TimeMark.after(atMost);
+        while (!isMember() && !deadline.hasPassed()) {
             Thread.sleep(50);
         }
     }

@@ -8,6 +8,7 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.words.Departure;
 import dev.belay.entity.Reply;
 import dev.belay.model.ServerName;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import dev.belay.replica.Hypervisor;
 import dev.belay.server.ServerEntity;
@@ -75,7 +76,7 @@ final class Goodbye {
     private final Path begun;
 
     /** The extra time that migrations got. It does not shorten the wait for other servers. */
-    private long extendedNanos;
+    private Duration extension = Duration.ZERO;
 
     private Goodbye(
             ActorSystem<?> system,
@@ -162,7 +163,7 @@ final class Goodbye {
 
     private void say() {
         LOG.warn("system is shutting down; evacuating VMs");
-        long start = System.nanoTime();
+        var start = TimeMark.now();
         Thread.ofVirtual().name("release-disk-jobs").start(this::releaseDiskJobs);
         vote.announce();
         try {
@@ -182,7 +183,7 @@ final class Goodbye {
         if (heard && Files.exists(begun) && ask(new ServerInput.EndMaintenance())) {
             forget();
         }
-        keep(vote, IN_ALL.minusNanos(System.nanoTime() - start - extendedNanos));
+        keep(vote, IN_ALL.plus(extension).minus(start.elapsed()));
     }
 
     /** A shutdown cannot wait for backups, so their holds are released until the process exits. */
@@ -224,7 +225,7 @@ final class Goodbye {
         if (live.maintenance().isEmpty()) {
             remember();
         }
-        long heard = System.nanoTime() + TO_HEAR_OF_OTHERS.toNanos();
+        var heard = TimeMark.after(TO_HEAR_OF_OTHERS);
         for (boolean restart : List.of(false, true)) {
             if (!ask(new ServerInput.BeginMaintenance(restart))) {
                 return;
@@ -232,7 +233,7 @@ final class Goodbye {
             BooleanSupplier isSettled =
                     () -> {
                         boolean mayHelp =
-                                model.view().isAnotherNew(self) && System.nanoTime() - heard < 0;
+                                model.view().isAnotherNew(self) && !heard.hasPassed();
                         return departures()
                                 .filter(all ->
                                         all.isEmpty()
@@ -243,9 +244,9 @@ final class Goodbye {
                     };
             if (!Waiting.until(restart ? TO_RESTART : TO_MOVE, POLL_MILLIS, isSettled)
                     && !restart) {
-                long since = System.nanoTime();
+                var since = TimeMark.now();
                 awaitAdvancingMigrations(isSettled);
-                extendedNanos = System.nanoTime() - since;
+                extension = since.elapsed();
             }
             if (departures().filter(List::isEmpty).isPresent()) {
                 return;
@@ -255,8 +256,8 @@ final class Goodbye {
     }
 
     private void awaitAdvancingMigrations(BooleanSupplier isSettled) {
-        long end = System.nanoTime() + ShutdownLimit.ofThisMachine().extension().toNanos();
-        BooleanSupplier isOver = () -> System.nanoTime() - end >= 0 || isSettled.getAsBoolean();
+        var end = TimeMark.after(ShutdownLimit.ofThisMachine().extension());
+        BooleanSupplier isOver = () -> end.hasPassed() || isSettled.getAsBoolean();
         while (!Waiting.until(MIGRATION_CHECK, POLL_MILLIS, isOver)) {
             var now = hypervisor.look().transfers();
             if (now.isEmpty()) {

@@ -6,6 +6,7 @@ import dev.belay.model.Firmware;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmSpec;
+import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.Boot;
 import dev.belay.qemu.host.QemuBuild;
 import dev.belay.qemu.pair.PairQmp;
@@ -52,9 +53,9 @@ final class InstalledQemu {
             Supplier<Optional<String>> unproven) {}
 
     /** When to probe a build again that has failed. Any other build is probed at once. */
-    private record Retry(QemuBuild build, Duration delay, long failedAt) {
+    private record Retry(QemuBuild build, Duration delay, TimeMark failedAt) {
         boolean postpones(QemuBuild installed) {
-            return build.equals(installed) && System.nanoTime() - failedAt < delay.toNanos();
+            return build.equals(installed) && !failedAt.isOlderThan(delay);
         }
 
         Duration nextDelay() {
@@ -145,7 +146,7 @@ final class InstalledQemu {
                     e.getMessage());
             failure = Optional.of(String.valueOf(e.getMessage()));
             var delay = retry.filter(last -> last.build().equals(build)).map(Retry::nextDelay);
-            retry = Optional.of(new Retry(build, delay.orElse(FIRST_RETRY), System.nanoTime()));
+            retry = Optional.of(new Retry(build, delay.orElse(FIRST_RETRY), TimeMark.now()));
         } finally {
             looking.set(false);
         }

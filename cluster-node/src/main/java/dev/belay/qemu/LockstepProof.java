@@ -2,6 +2,7 @@ package dev.belay.qemu;
 
 import dev.belay.os.DurableFile;
 import dev.belay.os.Sha256;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.host.Boot;
 import dev.belay.qemu.host.QemuBuild;
@@ -201,13 +202,13 @@ final class LockstepProof {
                 clearAway();
                 return;
             }
-            var begun = System.nanoTime();
+            var begun = TimeMark.now();
             try (var trial = trials.get()) {
                 trial.run(LIMIT);
                 log.info(
                         "Lockstep self-test passed on QEMU {} in {} ms, including failover to the secondary",
                         version,
-                        (System.nanoTime() - begun) / 1_000_000);
+                        begun.elapsed().toMillis());
                 // Before it is cleared away, which proves nothing.
                 DurableFile.write(file(folder), Instant.now() + "\n" + what());
             }
@@ -221,9 +222,9 @@ final class LockstepProof {
      * word otherwise; nobody waits for a QEMU that was replaced.
      */
     private void await(Take turn, Supplier<String> holder) throws IOException {
-        var end = System.nanoTime() + patience.toNanos();
+        var end = TimeMark.after(patience);
         for (var said = false; !turn.taken(); ) {
-            if (!said && System.nanoTime() > end) {
+            if (!said && end.hasPassed()) {
                 said = true;
                 unproven =
                         Optional.of(

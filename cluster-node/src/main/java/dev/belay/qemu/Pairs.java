@@ -4,6 +4,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
+import dev.belay.os.TimeMark;
 import dev.belay.qemu.disk.DiskWatch;
 import dev.belay.qemu.disk.LegFiles;
 import dev.belay.qemu.host.QemuSettings;
@@ -200,10 +201,10 @@ final class Pairs {
                                         .name("keep-" + half.replica().right().vm())
                                         .start(() -> keep(half, longer)))
                         .toList();
-        var end = System.nanoTime() + KEEPING.toNanos();
+        var end = TimeMark.after(KEEPING);
         for (var keeper : keepers) {
             try {
-                if (!keeper.join(Duration.ofNanos(Math.max(1, end - System.nanoTime())))) {
+                if (!keeper.join(end.remaining())) {
                     log.warn(
                             "{} timed out; continuing without waiting for its VM",
                             keeper.getName());

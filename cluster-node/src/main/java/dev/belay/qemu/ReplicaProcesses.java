@@ -1,5 +1,6 @@
 package dev.belay.qemu;
 
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
@@ -73,7 +74,7 @@ record ReplicaProcesses(
 
     /** Polls the leash status as well, so that an early exit is reported without a timeout. */
     void awaitSocket(String program, Role role, Path socket) {
-        var end = System.nanoTime() + settings.patience().toNanos();
+        var end = TimeMark.after(settings.patience());
         while (!Files.exists(socket)) {
             checkAborted.run();
             if (LeashStatus.read(replica.files().leashStatus(role))
@@ -81,7 +82,7 @@ record ReplicaProcesses(
                     .orElse(true)) {
                 throw ended(program, role);
             }
-            if (System.nanoTime() > end || !Waiting.millis(2)) {
+            if (end.hasPassed() || !Waiting.millis(2)) {
                 throw new HypervisorException(
                         program
                                 + " did not open its socket within "

@@ -14,6 +14,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.BootClock;
 import dev.belay.os.Directories;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
@@ -101,7 +102,7 @@ final class TrialPair implements LockstepProof.Trial {
     /** Fails with what it was doing when it did not work. */
     @Override
     public void run(Duration limit) {
-        var end = System.nanoTime() + limit.toNanos();
+        var end = TimeMark.after(limit);
         try {
             removeAll();
             steps(end);
@@ -115,12 +116,12 @@ final class TrialPair implements LockstepProof.Trial {
         }
     }
 
-    private void steps(long end) throws IOException {
+    private void steps(TimeMark end) throws IOException {
         var primary = new RunRight(VM, new Epoch(1), new ServerName("a"), LIFE);
         var secondary = new RunRight(VM, new Epoch(2), new ServerName("b"), LIFE);
         var bridge = TapNames.of(firstSettings).prefix() + "br";
         var spec = spec(bridge);
-        var deadline = BootClock.nanos() + end - System.nanoTime();
+        var deadline = BootClock.nanos() + end.remaining().toNanos();
         first.replicas().extend(LIFE, deadline);
         second.replicas().extend(LIFE, deadline);
         Taps.makeBridge(bridge);
@@ -139,7 +140,7 @@ final class TrialPair implements LockstepProof.Trial {
         doing = "waiting for checkpoints";
         var passed =
                 Waiting.until(
-                        Duration.ofNanos(Math.max(0, end - System.nanoTime())),
+                        end.remaining(),
                         () -> first.checkpoints(primary) >= CHECKPOINTS);
         if (!passed) {
             throw new HypervisorException(
@@ -168,12 +169,11 @@ final class TrialPair implements LockstepProof.Trial {
                 .withPriority(0);
     }
 
-    private static <T> T get(CompletionStage<T> stage, long end) {
-        var left = end - System.nanoTime();
+    private static <T> T get(CompletionStage<T> stage, TimeMark end) {
         return Waiting.reply(
                 stage.toCompletableFuture()
                         .copy()
-                        .orTimeout(Math.max(0, left), TimeUnit.NANOSECONDS)
+                        .orTimeout(end.remaining().toNanos(), TimeUnit.NANOSECONDS)
                         .exceptionallyCompose(e ->
                                 CompletableFuture.failedFuture(
                                         e instanceof java.util.concurrent.TimeoutException

@@ -2,6 +2,7 @@ package dev.belay.setup;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.cli.client.ApiClient;
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.net.URI;
 import java.time.Duration;
@@ -32,8 +33,8 @@ final class LocalNode {
 
     Optional<JsonNode> answer(String method, String path, Duration limit)
             throws InterruptedException {
-        long end = System.nanoTime() + limit.toNanos();
-        while (System.nanoTime() < end) {
+        var end = TimeMark.after(limit);
+        while (!end.hasPassed()) {
             try {
                 var answer = client.send(method, URI.create(api + path), Optional.empty());
                 if (answer.status() / 100 == 2 && !answer.isMalformed()) {

@@ -3,6 +3,7 @@ package dev.belay.tunnel;
 import dev.belay.decision.encryption.Encryption;
 import dev.belay.decision.encryption.Encryption.NodeKey;
 import dev.belay.model.ServerName;
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -212,10 +213,10 @@ public final class Tunnel {
      */
     public synchronized void watch() throws InterruptedException {
         look();
-        long end = System.nanoTime() + OFTEN.toNanos();
+        var end = TimeMark.after(OFTEN);
         while (isMade
                 && plan.peers().stream().anyMatch(peer -> peer.next().isPresent())
-                && System.nanoTime() - end < 0) {
+                && !end.hasPassed()) {
             var contacts = TunnelDevice.contacts(tools);
             var heardBy =
                     plan.peers().stream()

@@ -1,6 +1,7 @@
 package dev.belay.lab;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.os.TimeMark;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.time.Instant;
@@ -292,14 +293,14 @@ public final class Demo implements Callable<Integer> {
 
     /** The newest failover. Its report may be written a moment after the guest is back. */
     private static Optional<JsonNode> report(Lab lab) {
-        var deadline = System.nanoTime() + REPORT_PATIENCE.toNanos();
+        var deadline = TimeMark.after(REPORT_PATIENCE);
         do {
             var answer = lab.get("/api/v1/vms/" + VM + "/failovers");
             if (answer.isPresent() && answer.get().isArray() && !answer.get().isEmpty()) {
                 return Optional.of(answer.get().get(answer.get().size() - 1));
             }
             Shell.pause(200);
-        } while (System.nanoTime() < deadline);
+        } while (!deadline.hasPassed());
         return Optional.empty();
     }
 
@@ -327,9 +328,9 @@ public final class Demo implements Callable<Integer> {
             Duration patience,
             long lookMillis,
             java.util.function.BooleanSupplier done) {
-        var deadline = System.nanoTime() + patience.toNanos();
+        var deadline = TimeMark.after(patience);
         while (!done.getAsBoolean()) {
-            if (System.nanoTime() > deadline) {
+            if (deadline.hasPassed()) {
                 throw new LabException(
                         "timed out waiting for " + what + " after " + patience.toSeconds() + " s");
             }

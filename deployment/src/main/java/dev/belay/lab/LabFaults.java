@@ -1,5 +1,6 @@
 package dev.belay.lab;
 
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.UUID;
@@ -67,8 +68,8 @@ record LabFaults(LabHandle lab) {
      * Java tells that only seconds later.
      */
     private static void await(ProcessHandle process, Duration limit) {
-        long end = System.nanoTime() + limit.toNanos();
-        while (process.isAlive() && System.nanoTime() - end < 0) {
+        var end = TimeMark.after(limit);
+        while (process.isAlive() && !end.hasPassed()) {
             Shell.pause(20);
         }
     }
@@ -174,12 +175,10 @@ record LabFaults(LabHandle lab) {
         }
         var state = lab.state();
         var cable = state.node(node);
-        long began = System.nanoTime();
+        var end = TimeMark.after(span);
         long cut = every.toMillis();
         try {
-            for (long left = span.toMillis();
-                    left > 0;
-                    left = span.minusNanos(System.nanoTime() - began).toMillis()) {
+            for (long left = span.toMillis(); left > 0; left = end.remaining().toMillis()) {
                 new LabNetwork(state).cutFor(cable, Duration.ofMillis(Math.min(cut, left)));
                 Shell.pause(Math.min(2 * cut, left));
             }

@@ -2,6 +2,7 @@ package dev.belay.lab;
 
 import dev.belay.lab.LabPlan.Planned;
 import dev.belay.lab.LabPlan.Role;
+import dev.belay.os.TimeMark;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -121,12 +122,12 @@ record LabGrowth(LabHandle lab) {
 
     /** Tries until that succeeds. */
     private static <T> T insist(Supplier<T> step) {
-        var end = System.nanoTime() + ANSWERS.toNanos();
+        var end = TimeMark.after(ANSWERS);
         while (true) {
             try {
                 return step.get();
             } catch (LabException e) {
-                if (System.nanoTime() > end) {
+                if (end.hasPassed()) {
                     throw e;
                 }
                 Shell.pause(LOOK_MILLIS);
@@ -162,13 +163,13 @@ record LabGrowth(LabHandle lab) {
         var node = lab.state().node(server);
         var path = "/api/v1/servers/" + server;
         LabApi.post(lab.apis(), path + "/maintenance", LabStore.JSON.createObjectNode());
-        var end = System.nanoTime() + LEAVES.toNanos();
+        var end = TimeMark.after(LEAVES);
         while (true) {
             try {
                 LabApi.delete(lab.apis(), path);
                 break;
             } catch (LabException e) {
-                if (System.nanoTime() > end) {
+                if (end.hasPassed()) {
                     LabApi.post(lab.apis(), path + "/activate", LabStore.JSON.createObjectNode());
                     throw e;
                 }

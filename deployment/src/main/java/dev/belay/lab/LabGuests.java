@@ -3,6 +3,7 @@ package dev.belay.lab;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.Lab.Guest;
 import dev.belay.lab.Lab.Qemu;
+import dev.belay.os.TimeMark;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -13,7 +14,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
@@ -116,7 +116,7 @@ record LabGuests(LabHandle lab) {
     }
 
     void awaitLockstep(String vm, Duration patience) {
-        var deadline = System.nanoTime() + patience.toNanos();
+        var deadline = TimeMark.after(patience);
         var said = "";
         while (true) {
             var now = LabApi.get(lab.apis(), "/api/v1/vms/" + vm);
@@ -128,7 +128,7 @@ record LabGuests(LabHandle lab) {
             if (now.filter(view -> view.path("state").asText().equals("Lockstep")).isPresent()) {
                 return;
             }
-            if (System.nanoTime() > deadline) {
+            if (deadline.hasPassed()) {
                 throw new LabException(
                         "VM %s did not establish lockstep within %d s: %s Belay keeps trying; check progress with `belay vm show %s --lab %s`"
                                 .formatted(vm, patience.toSeconds(), how, vm, lab.name()));
@@ -139,7 +139,7 @@ record LabGuests(LabHandle lab) {
 
     /** Waits till the guest at an address answers on port 9, and returns what it says. */
     String awaitGuest(String address, Duration patience) {
-        var began = System.nanoTime();
+        var began = TimeMark.now();
         var reported = began;
         while (true) {
             var answer = ask(address);
@@ -147,8 +147,7 @@ record LabGuests(LabHandle lab) {
                 lab.progress().say("The guest at " + address + " is up.");
                 return answer.get();
             }
-            var now = System.nanoTime();
-            if (now - began > patience.toNanos()) {
+            if (began.isOlderThan(patience)) {
                 throw new LabException(
                         "the guest at "
                                 + address
@@ -160,8 +159,8 @@ record LabGuests(LabHandle lab) {
                                 + lab.name()
                                 + "` to check its state");
             }
-            if (now - reported > TimeUnit.SECONDS.toNanos(REPORT_SECONDS)) {
-                reported = now;
+            if (reported.isOlderThan(Duration.ofSeconds(REPORT_SECONDS))) {
+                reported = TimeMark.now();
                 lab.progress().say("waiting for the guest at " + address);
             }
             Shell.pause(LOOK_MILLIS);

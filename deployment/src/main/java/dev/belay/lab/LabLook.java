@@ -2,6 +2,7 @@ package dev.belay.lab;
 
 import dev.belay.lab.LabStatus.Link;
 import dev.belay.lab.LabStatus.State;
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -10,7 +11,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
 
 /** How the nodes of a lab are doing, and waiting till they do well. */
 record LabLook(LabHandle lab) {
@@ -90,7 +90,7 @@ record LabLook(LabHandle lab) {
     }
 
     void awaitReady(List<String> concerned, Duration patience) {
-        var began = System.nanoTime();
+        var began = TimeMark.now();
         var reported = began;
         var told = new LinkedHashMap<String, String>();
         var startsBefore = new HashMap<String, Long>();
@@ -103,7 +103,6 @@ record LabLook(LabHandle lab) {
                             .filter(node -> node.state() != State.OFF)
                             .filter(node -> node.state() != State.READY)
                             .toList();
-            var now = System.nanoTime();
             for (var node : concerned) {
                 var ready = waiting.stream().noneMatch(other -> other.name().equals(node));
                 if (ready && !"ready".equals(told.put(node, "ready"))) {
@@ -122,12 +121,12 @@ record LabLook(LabHandle lab) {
             if (!hopeless.isEmpty()) {
                 throw notReady("keeps exiting during startup", hopeless);
             }
-            if (now - began > patience.toNanos()) {
+            if (began.isOlderThan(patience)) {
                 throw notReady(
                         "did not become ready within " + patience.toSeconds() + " s", waiting);
             }
-            if (now - reported > TimeUnit.SECONDS.toNanos(REPORT_SECONDS)) {
-                reported = now;
+            if (reported.isOlderThan(Duration.ofSeconds(REPORT_SECONDS))) {
+                reported = TimeMark.now();
                 waiting.forEach(node ->
                         lab.progress().say("waiting for " + node.name() + ": " + node.why()));
             }
@@ -140,10 +139,10 @@ record LabLook(LabHandle lab) {
      * would get no screen, and would delay accounts, backups and drills by ten minutes.
      */
     void awaitNewestVersion(Duration timeout) {
-        long began = System.nanoTime();
+        var began = TimeMark.now();
         for (var node : lab.state().nodes()) {
             while (LabApi.isVersionPending(node.api())) {
-                if (System.nanoTime() - began > timeout.toNanos()) {
+                if (began.isOlderThan(timeout)) {
                     throw notReady(
                             "did not reach the latest cluster version within %d s"
                                     .formatted(timeout.toSeconds()),
@@ -160,7 +159,7 @@ record LabLook(LabHandle lab) {
      */
     private static void pause(List<LabStatus.Node> waiting) {
         var one = waiting.getFirst().api();
-        for (var since = System.nanoTime(); System.nanoTime() - since < WHOLE_LOOK.toNanos(); ) {
+        for (var since = TimeMark.now(); !since.isOlderThan(WHOLE_LOOK); ) {
             Shell.pause(LOOK_MILLIS);
             if (LabApi.isListening(one) && LabApi.whyNotReady(one).isEmpty()) {
                 return;

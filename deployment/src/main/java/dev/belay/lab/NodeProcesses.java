@@ -1,5 +1,6 @@
 package dev.belay.lab;
 
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -7,6 +8,7 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,7 +20,7 @@ import java.util.function.Predicate;
  */
 record NodeProcesses(String namespace) {
     private static final Path NAMESPACES = Path.of("/run/netns");
-    private static final long PATIENCE_NANOS = 30_000_000_000L;
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final int CHEAP_LOOKS = 20;
 
     /**
@@ -172,13 +174,13 @@ record NodeProcesses(String namespace) {
     }
 
     private void until(String what, String signal, Predicate<Running> concerned) {
-        var deadline = System.nanoTime() + PATIENCE_NANOS;
+        var deadline = TimeMark.after(TIMEOUT);
         while (true) {
             var left = all().stream().filter(concerned).map(Running::pid).toList();
             if (left.isEmpty()) {
                 return;
             }
-            if (System.nanoTime() > deadline) {
+            if (deadline.hasPassed()) {
                 throw new LabException(
                         "processes in " + namespace + " cannot be " + what + ": " + left);
             }

@@ -6,6 +6,7 @@ import dev.belay.backup.Verification;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -18,7 +19,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 
 /** Verifies backups on this machine, with progress on stderr. */
@@ -68,12 +69,12 @@ public record BackupCheck(PrintWriter err, Map<Path, Optional<String>> known) {
             return new Verification(
                     Verification.Integrity.UNVERIFIABLE, List.of("permission denied; use sudo"));
         }
-        var told = new AtomicLong(System.nanoTime());
+        var told = new AtomicReference<>(TimeMark.now());
         return Verification.of(
                 backup,
                 read -> {
-                    if (System.nanoTime() - told.get() > QUIET.toNanos()) {
-                        told.set(System.nanoTime());
+                    if (told.get().isOlderThan(QUIET)) {
+                        told.set(TimeMark.now());
                         err.println(
                                 "Verifying %s: %d%% (%s)"
                                         .formatted(backup.name(), read.percent(), read.text()));

@@ -8,6 +8,7 @@ import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -51,11 +52,11 @@ public final class ClusterCommand extends ApiCommand {
                         "A node that has lost its key cannot read encrypted traffic.",
                         "Add --off, then turn encryption on again once the node is back.");
             }
-            var start = System.nanoTime();
+            var start = TimeMark.now();
             var query = lostKey.map(node -> "?lostKey=" + ApiPaths.encoded(node));
             session.client().change(off ? "DELETE" : "POST", ENCRYPTION + query.orElse(""));
             var answer = await(session, start, off ? ClusterCommand::isOff : ClusterCommand::isOn);
-            session.printLine(answer, () -> outcome(answer.body(), off, elapsed(start)));
+            session.printLine(answer, () -> outcome(answer.body(), off, start.elapsed()));
         });
     }
 
@@ -68,7 +69,7 @@ public final class ClusterCommand extends ApiCommand {
             mixinStandardHelpOptions = true)
     int newKey(@Parameters(paramLabel = "<node>", description = "Node name") String node) {
         return target.run(session -> {
-            var start = System.nanoTime();
+            var start = TimeMark.now();
             var before = key(session.client().get(ENCRYPTION), node);
             session.client().change("POST", "/servers/" + ApiPaths.encoded(node) + "/new-key");
             session.report(
@@ -76,12 +77,12 @@ public final class ClusterCommand extends ApiCommand {
             while (true) {
                 var answer = session.client().get(ENCRYPTION);
                 if (!key(answer, node).equals(before)) {
-                    long seconds = elapsed(start).toSeconds();
+                    long seconds = start.elapsed().toSeconds();
                     session.printLine(
                             answer, () -> "%s has a new key (%d s).".formatted(node, seconds));
                     return;
                 }
-                if (elapsed(start).compareTo(PATIENCE) >= 0) {
+                if (start.isOlderThan(PATIENCE)) {
                     throw new CliException(
                             "Timed out after %d s: %s is still using its old key."
                                     .formatted(PATIENCE.toSeconds(), node),
@@ -102,7 +103,7 @@ public final class ClusterCommand extends ApiCommand {
                 .orElse("");
     }
 
-    private static Answer await(Session session, long start, Predicate<JsonNode> goal)
+    private static Answer await(Session session, TimeMark start, Predicate<JsonNode> goal)
             throws InterruptedException {
         var told = "";
         while (true) {
@@ -111,7 +112,7 @@ public final class ClusterCommand extends ApiCommand {
                     answer.body().path("nodes").valueStream().allMatch(ClusterCommand::answers);
             // Who is off follows when it is back; the others are as far as they get without it.
             if (goal.test(answer.body())
-                    || elapsed(start).compareTo(PATIENCE) >= 0
+                    || start.isOlderThan(PATIENCE)
                     || (!isAllThere && areOthersDone(answer.body()))) {
                 return answer;
             }
@@ -193,10 +194,6 @@ public final class ClusterCommand extends ApiCommand {
         return names.size() < 2
                 ? String.join("", names)
                 : String.join(", ", names.subList(0, names.size() - 1)) + " and " + names.getLast();
-    }
-
-    private static Duration elapsed(long start) {
-        return Duration.ofNanos(System.nanoTime() - start);
     }
 
     @Command(

@@ -10,6 +10,7 @@ import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
 import dev.belay.cli.status.StatusCommands;
+import dev.belay.os.TimeMark;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.concurrent.Callable;
@@ -124,12 +125,12 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
 
     private static Answer untilOver(Session session, String path, Answer begun)
             throws InterruptedException {
-        long start = System.nanoTime();
+        var start = TimeMark.now();
         var told = "";
         var answer = begun;
         while (!isOver(answer.body())) {
             var sentence = answer.body().path("sentence").asText();
-            var elapsed = Duration.ofNanos(System.nanoTime() - start);
+            var elapsed = start.elapsed();
             if (!sentence.equals(told)) {
                 told = sentence;
                 session.report(elapsed, sentence);

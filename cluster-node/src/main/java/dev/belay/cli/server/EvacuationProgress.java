@@ -7,6 +7,7 @@ import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.WaitLimit;
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -40,8 +41,8 @@ public record EvacuationProgress(
     private static final Duration COMING_BACK = Duration.ofSeconds(30);
 
     Answer untilEmpty() throws InterruptedException {
-        long start = System.nanoTime();
-        long moving = start;
+        var start = TimeMark.now();
+        var moving = start;
         Map<String, String> told = new LinkedHashMap<>();
         var seen = new HashSet<String>();
         var awaited = new HashSet<List<String>>();
@@ -57,7 +58,7 @@ public record EvacuationProgress(
                         "To see who: belay events");
             }
             begun |= !maintenance.isNull();
-            var elapsed = Duration.ofNanos(System.nanoTime() - start);
+            var elapsed = start.elapsed();
             if (isAsOrdered(maintenance)) {
                 told = tellChanges(told, left(maintenance), elapsed);
                 seen.addAll(told.keySet());
@@ -66,9 +67,8 @@ public record EvacuationProgress(
                 }
                 var away = staying(maintenance) == told.size() ? away() : List.<String>of();
                 if (staying(maintenance) < told.size()) {
-                    moving = System.nanoTime();
-                } else if (System.nanoTime() - moving
-                        >= (away.isEmpty() ? SETTLING : COMING_BACK).toNanos()) {
+                    moving = TimeMark.now();
+                } else if (moving.isOlderThan(away.isEmpty() ? SETTLING : COMING_BACK)) {
                     throw held("Server '%s' could not be fully evacuated".formatted(name), told);
                 }
                 if (!away.isEmpty() && awaited.add(away)) {
@@ -124,7 +124,7 @@ public record EvacuationProgress(
      */
     private Answer withThoseThatAreAlone(Answer empty, Set<String> left)
             throws InterruptedException {
-        long start = System.nanoTime();
+        var start = TimeMark.now();
         var answer = empty;
         while (true) {
             var told = new HashSet<String>();
@@ -136,7 +136,7 @@ public record EvacuationProgress(
             for (var vm : left) {
                 searching |= !told.contains(vm) && isAlone(vm);
             }
-            if (!searching || System.nanoTime() - start >= SEARCH.toNanos()) {
+            if (!searching || start.isOlderThan(SEARCH)) {
                 return answer;
             }
             Thread.sleep(PAUSE);

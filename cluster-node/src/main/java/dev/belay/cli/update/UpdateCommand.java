@@ -12,6 +12,7 @@ import dev.belay.cluster.Build;
 import dev.belay.installed.InstalledVersions;
 import dev.belay.installed.InstalledVersions.Installed;
 import dev.belay.installed.InstalledVersions.Which;
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -180,7 +181,7 @@ public final class UpdateCommand implements Callable<Integer> {
                         session,
                         node,
                         before.orElse(Map.of()),
-                        System.nanoTime(),
+                        TimeMark.now(),
                         new WaitLimit(timeout, 600));
         session.client()
                 .look("/servers")

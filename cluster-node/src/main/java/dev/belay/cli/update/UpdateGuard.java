@@ -9,6 +9,7 @@ import dev.belay.decision.upgrade.RestartRules;
 import dev.belay.decision.upgrade.RestartRules.Node;
 import dev.belay.decision.upgrade.RestartRules.Refusal;
 import dev.belay.decision.upgrade.RestartRules.Vm;
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -27,12 +28,12 @@ record UpdateGuard(Session session) {
         var disarm = session.client().get("/disarm").body();
         refuse(RestartRules.disarmed(disarm.path("disarmed").asBoolean()));
         // A VM that still looks for its second server gets some seconds to find one.
-        long start = System.nanoTime();
+        var start = TimeMark.now();
         while (true) {
             var vms = session.client().get("/vms").body();
             refuse(RestartRules.vmInTransition(vms(vms)));
             if (vms.valueStream().map(VmStatus::of).noneMatch(UpdateGuard::isLooking)
-                    || System.nanoTime() - start >= EvacuationProgress.SEARCH.toNanos()) {
+                    || start.isOlderThan(EvacuationProgress.SEARCH)) {
                 return;
             }
             Thread.sleep(PAUSE);

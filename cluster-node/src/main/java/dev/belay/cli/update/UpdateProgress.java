@@ -5,6 +5,7 @@ import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.WaitLimit;
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -21,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param start when the old process was told to end
  */
 record UpdateProgress(
-        Session session, String node, Map<String, VmStatus> before, long start, WaitLimit limit) {
+        Session session, String node, Map<String, VmStatus> before, TimeMark start, WaitLimit limit) {
     private static final Duration PAUSE = Duration.ofMillis(100);
     private static final Duration SIGN_OF_LIFE = Duration.ofSeconds(10);
 
@@ -37,7 +38,7 @@ record UpdateProgress(
 
     void awaitNode(String release) throws InterruptedException {
         while (!isReady()) {
-            if (limit.isExceeded(elapsed(), false)) {
+            if (limit.isExceeded(start.elapsed(), false)) {
                 throw new CliException(
                         "%s is still not ready after %d s.".formatted(node, limit.seconds()),
                         "Check the log: journalctl -u belay-node. To roll back: belay update --back");
@@ -86,8 +87,8 @@ record UpdateProgress(
 
     /** Waits for those VMs that have lost their cover meanwhile. */
     void awaitCover() throws InterruptedException {
-        long settled = System.nanoTime() + SETTLING.toNanos();
-        long told = System.nanoTime();
+        var settled = TimeMark.after(SETTLING);
+        var told = TimeMark.now();
         var lacking = new HashSet<String>();
         while (true) {
             var now = session.client().look("/vms").map(UpdateProgress::vms);
@@ -104,22 +105,22 @@ record UpdateProgress(
                     lacking.add(name);
                 }
             }
-            if (now.isPresent() && lacking.isEmpty() && System.nanoTime() >= settled) {
+            if (now.isPresent() && lacking.isEmpty() && settled.hasPassed()) {
                 return;
             }
             // A cluster that is being updated may not report transfers yet.
             boolean isSyncing =
                     now.orElse(Map.of()).values().stream()
                             .anyMatch(vm -> lacking.contains(vm.name()) && vm.percent() >= 0);
-            if (limit.isExceeded(elapsed(), isSyncing)) {
+            if (limit.isExceeded(start.elapsed(), isSyncing)) {
                 var vms = String.join(" and ", lacking) + (lacking.size() == 1 ? " is" : " are");
                 throw new CliException(
                         "Timed out after %d s: %s not protected yet."
                                 .formatted(limit.seconds(), vms),
                         "Recovery continues in the background. Do not update another node until belay vm list shows all VMs as PROTECTED.");
             }
-            if (System.nanoTime() - told >= SIGN_OF_LIFE.toNanos()) {
-                told = System.nanoTime();
+            if (told.isOlderThan(SIGN_OF_LIFE)) {
+                told = TimeMark.now();
                 now.orElse(Map.of()).values().stream()
                         .filter(vm -> lacking.contains(vm.name()))
                         .forEach(vm -> tell(vm.name() + ": " + onItsWay(vm)));
@@ -136,11 +137,7 @@ record UpdateProgress(
         return Optional.ofNullable(before.get(vm)).filter(VmStatus::isProtected).isPresent();
     }
 
-    private Duration elapsed() {
-        return Duration.ofNanos(System.nanoTime() - start);
-    }
-
     private void tell(String what) {
-        session.report(elapsed(), what);
+        session.report(start.elapsed(), what);
     }
 }

@@ -6,6 +6,7 @@ import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.WaitLimit;
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -20,7 +21,7 @@ record VmProgress(Session session, String name, WaitLimit limit) {
      * @param also what must be true of the VM, too
      */
     Answer until(Set<String> states, Predicate<Answer> also) throws InterruptedException {
-        long start = System.nanoTime();
+        var start = TimeMark.now();
         var told = "";
         var toldAt = Duration.ZERO;
         while (true) {
@@ -32,7 +33,7 @@ record VmProgress(Session session, String name, WaitLimit limit) {
             if (states.contains(now) && also.test(answer) && answer.current()) {
                 return answer;
             }
-            var elapsed = Duration.ofNanos(System.nanoTime() - start);
+            var elapsed = start.elapsed();
             boolean isCopying = answer.body().hasNonNull("transfer");
             // The figures of a copy change with every poll.
             var wording = isCopying ? explanation.replaceAll("[0-9.]+", "") : explanation;

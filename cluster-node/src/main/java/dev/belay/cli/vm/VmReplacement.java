@@ -4,6 +4,7 @@ import dev.belay.cli.client.ApiClient.Answer;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 
 /** Deletes a VM and creates another under its name. The old disks stay on the servers. */
@@ -18,9 +19,9 @@ record VmReplacement(Session session, String name) {
     Answer with(Creation creation) throws InterruptedException {
         session.report("Powering off and replacing %s.".formatted(name));
         session.client().change("DELETE", ApiPaths.vm(name) + "?force=true");
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        var deadline = TimeMark.after(TIMEOUT);
         while (session.client().find(ApiPaths.vm(name)).isPresent()) {
-            if (System.nanoTime() > deadline) {
+            if (deadline.hasPassed()) {
                 throw new CliException(
                         "The VM '%s' is still being deleted, so the backup was not restored."
                                 .formatted(name),

@@ -1,6 +1,7 @@
 package dev.belay.foreign.disk;
 
 import dev.belay.foreign.ImportException;
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -19,7 +20,7 @@ public final class Monitor {
 
     private final Path directory;
     private final ToLongFunction<Path> freeSpace;
-    private volatile long activeAt;
+    private volatile TimeMark activeAt = TimeMark.now();
     private final CompletableFuture<RuntimeException> failure = new CompletableFuture<>();
 
     /** Creates a monitor for an import that writes to {@code directory}. */
@@ -35,7 +36,7 @@ public final class Monitor {
 
     /** Throws the reason, if the import was aborted. Each call counts as progress. */
     public void check() {
-        activeAt = System.nanoTime();
+        activeAt = TimeMark.now();
         if (failure.isDone()) {
             throw failure.join();
         }
@@ -82,7 +83,7 @@ public final class Monitor {
             for (var thread : threads) {
                 while (!failure.isDone() && !thread.join(POLL)) {
                     requireSpace(0);
-                    if (System.nanoTime() - activeAt > stallLimit.toNanos()) {
+                    if (activeAt.isOlderThan(stallLimit)) {
                         abort(
                                 new ImportException(
                                         "The import made no progress for %d minutes."

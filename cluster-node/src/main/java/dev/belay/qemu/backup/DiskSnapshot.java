@@ -121,12 +121,10 @@ final class DiskSnapshot {
                         QmpClient.arguments().put("id", export(k)).put("mode", "hard"));
             }
         }
-        long end = System.nanoTime() + LIMIT.toNanos();
-        while (disks.stream().anyMatch(k -> exports().contains(export(k)))) {
-            if (System.nanoTime() > end || !Waiting.millis(Waiting.POLL_MILLIS)) {
-                throw new HypervisorException(
-                        "The storage daemon is still exporting a previous snapshot.", false);
-            }
+        if (!Waiting.until(
+                LIMIT, () -> disks.stream().noneMatch(k -> exports().contains(export(k))))) {
+            throw new HypervisorException(
+                    "The storage daemon is still exporting a previous snapshot.", false);
         }
         var there = names(nodes());
         disks.forEach(k -> remove(there, export(k)));

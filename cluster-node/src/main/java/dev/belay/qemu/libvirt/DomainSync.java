@@ -2,6 +2,7 @@ package dev.belay.qemu.libvirt;
 
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -26,13 +27,13 @@ public final class DomainSync {
     private static final Duration RETEST = Duration.ofHours(1);
 
     /** What the last trial depended on, and when the next one is due. */
-    private record Tried(List<Object> conditions, long due, int failures) {}
+    private record Tried(List<Object> conditions, TimeMark due, int failures) {}
 
     private final Supplier<Map<String, VmSpec>> vms;
     private final Predicate<VmName> hasInstance;
     private final TrialStart.Tpm tpm;
     private final Map<String, Tried> tried = new HashMap<>();
-    private long nextPing = System.nanoTime();
+    private TimeMark nextPing = TimeMark.now();
     private Optional<String> outage = Optional.empty();
 
     /**
@@ -58,7 +59,7 @@ public final class DomainSync {
         for (var uuid : uuids) {
             var last = tried.get(uuid);
             if (last == null
-                    || System.nanoTime() - last.due() > 0
+                    || last.due().hasPassed()
                     || !last.conditions().equals(conditions(known.get(uuid)))) {
                 Domain.tryLock(uuid, Duration.ZERO).ifPresent(domain -> sync(uuid, domain));
             }
@@ -66,9 +67,9 @@ public final class DomainSync {
     }
 
     private void ping() {
-        if (System.nanoTime() - nextPing >= 0) {
+        if (nextPing.hasPassed()) {
             outage = failure(() -> Virsh.local().version(false));
-            nextPing = System.nanoTime() + RETRY.toNanos();
+            nextPing = TimeMark.after(RETRY);
         }
     }
 
@@ -103,7 +104,7 @@ public final class DomainSync {
                     uuid,
                     new Tried(
                             conditions(spec),
-                            System.nanoTime() + delay.toNanos(),
+                            TimeMark.after(delay),
                             problem.isEmpty() ? 0 : failures + 1));
             if (spec != null) {
                 TrialStart.record(spec.adopted().orElseThrow(), problem.orElse(""));

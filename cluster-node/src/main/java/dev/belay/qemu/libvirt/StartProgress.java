@@ -1,5 +1,6 @@
 package dev.belay.qemu.libvirt;
 
+import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -23,14 +24,14 @@ final class StartProgress {
         var thread =
                 Thread.ofVirtual().name("virsh-create").start(() -> result.complete(call.get()));
         long most = 0;
-        long grewAt = System.nanoTime();
+        var grewAt = TimeMark.now();
         try {
             while (!thread.join(POLL)) {
                 long now = allocated.getAsLong();
                 if (now > most) {
                     most = now;
-                    grewAt = System.nanoTime();
-                } else if (System.nanoTime() - grewAt > limit.toNanos()) {
+                    grewAt = TimeMark.now();
+                } else if (grewAt.isOlderThan(limit)) {
                     thread.interrupt();
                 }
             }

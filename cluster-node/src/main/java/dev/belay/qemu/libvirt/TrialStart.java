@@ -4,6 +4,7 @@ import dev.belay.model.Adopted;
 import dev.belay.model.VmSpec;
 import dev.belay.os.DurableFile;
 import dev.belay.os.Sha256;
+import dev.belay.os.TimeMark;
 import dev.belay.qemu.network.Taps;
 import dev.belay.replica.HypervisorException;
 import java.io.Closeable;
@@ -68,8 +69,8 @@ public final class TrialStart {
             return;
         }
         Hook.reload();
-        for (long begun = System.nanoTime(); !attempt(domain, spec, tpm); ) {
-            if (System.nanoTime() - begun > RELOAD_LIMIT.toNanos()) {
+        for (var begun = TimeMark.now(); !attempt(domain, spec, tpm); ) {
+            if (begun.isOlderThan(RELOAD_LIMIT)) {
                 throw new HypervisorException(
                         "libvirt does not run Belay's hook. Restart it: systemctl restart libvirtd (or virtqemud).",
                         true);

@@ -1,5 +1,6 @@
 package dev.belay.qemu.network;
 
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import java.io.IOException;
 import java.time.Duration;
@@ -33,7 +34,7 @@ public final class LinkWatch implements AutoCloseable {
 
     private void listen() {
         while (!closed) {
-            var begun = System.nanoTime();
+            var begun = TimeMark.now();
             try (var kernel = Netlink.open(Netlink.Subsystem.ROUTE, QUIET)) {
                 kernel.join(LINKS);
                 kernel.send(LinkTable.question());
@@ -41,7 +42,7 @@ public final class LinkWatch implements AutoCloseable {
             } catch (IOException e) {
                 log.debug("Reloading the list of network interfaces: {}", e.getMessage());
             }
-            if (System.nanoTime() - begun < QUIET.toNanos()) {
+            if (!begun.isOlderThan(QUIET)) {
                 Waiting.millis(AFTER_FAILURE_MILLIS);
             }
         }

@@ -2,6 +2,7 @@ package dev.belay.qemu.pair;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.Epoch;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.host.Laps;
 import dev.belay.qemu.qmp.QmpClient;
@@ -178,13 +179,13 @@ public final class ColoPrimary {
 
     /** QEMU resumes the guest by itself, unless a write had failed meanwhile. */
     private void awaitRunning() {
-        var since = System.nanoTime();
+        var since = TimeMark.now();
         var runs =
                 Waiting.until(
                         RUN_LIMIT,
                         () -> {
                             var status = qmp.status();
-                            var waited = System.nanoTime() - since > BY_ITSELF.toNanos();
+                            var waited = since.isOlderThan(BY_ITSELF);
                             if (PAUSED.contains(status) || (waited && !runs(status))) {
                                 qmp.tried("cont", QmpClient.arguments(), PairQmp.LIMIT);
                             }

@@ -2,6 +2,7 @@ package dev.belay.qemu.pair;
 
 import dev.belay.cluster.Refusal;
 import dev.belay.model.PairAddress;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -50,7 +51,7 @@ final class MirrorWatch {
         var unanswered = 0;
         var silentFrom = 0L;
         while (!over.getAsBoolean()) {
-            var next = System.nanoTime() + Duration.ofMillis(patienceMillis).toNanos();
+            var next = TimeMark.after(Duration.ofMillis(patienceMillis));
             var why = Optional.<String>empty();
             try {
                 awaitGreeting();
@@ -75,8 +76,7 @@ final class MirrorWatch {
                 lost.accept(why.get());
                 return;
             }
-            var left = Duration.ofNanos(Math.max(0, next - System.nanoTime())).toMillis();
-            if (!Waiting.millis(left)) {
+            if (!Waiting.millis(next.remaining().toMillis())) {
                 return;
             }
         }

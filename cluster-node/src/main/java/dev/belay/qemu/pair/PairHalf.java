@@ -3,6 +3,7 @@ package dev.belay.qemu.pair;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.os.BootClock;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.LegFiles;
 import dev.belay.qemu.disk.NbdClient;
@@ -64,8 +65,8 @@ public final class PairHalf {
      */
     private final Object moving = new Object();
 
-    /** When whoever decides about it was heard last, on System.nanoTime. */
-    private volatile long askedAt = System.nanoTime();
+    /** When whoever decides about it was heard last. */
+    private volatile TimeMark askedAt = TimeMark.now();
 
     public PairHalf(
             QemuSettings settings,
@@ -243,12 +244,12 @@ public final class PairHalf {
     }
 
     public void asked() {
-        askedAt = System.nanoTime();
+        askedAt = TimeMark.now();
     }
 
     /** Fails when whoever decides about it has not been heard for long. */
     public void checkAsked() {
-        if (System.nanoTime() - askedAt > ASKED_WITHIN.toNanos()) {
+        if (askedAt.isOlderThan(ASKED_WITHIN)) {
             throw new HypervisorException(
                     "no contact with the VM's coordinator for " + ASKED_WITHIN.toSeconds() + " s",
                     false);

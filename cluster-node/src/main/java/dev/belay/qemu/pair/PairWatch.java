@@ -1,6 +1,7 @@
 package dev.belay.qemu.pair;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.qmp.QmpClient;
@@ -75,7 +76,7 @@ final class PairWatch {
     }
 
     private void watch() {
-        var pulseAt = System.nanoTime();
+        var pulseAt = TimeMark.now();
         var governAt = pulseAt;
         var unanswered = 0;
         while (half.replica().isThere()
@@ -91,8 +92,8 @@ final class PairWatch {
             if (unanswered >= settings.hung().dividedBy(settings.look())) {
                 hung();
             }
-            if (System.nanoTime() >= pulseAt && pulsing.compareAndSet(false, true)) {
-                pulseAt = System.nanoTime() + PULSE.toNanos();
+            if (pulseAt.hasPassed() && pulsing.compareAndSet(false, true)) {
+                pulseAt = TimeMark.after(PULSE);
                 pulse(client);
             }
             if (!half.loss().isLost() && looking.compareAndSet(false, true)) {
@@ -102,8 +103,8 @@ final class PairWatch {
                 if (!half.loss().isLost() && lookingAtWrites.compareAndSet(false, true)) {
                     lookAtWrites(client);
                 }
-                if (System.nanoTime() >= governAt && governing.compareAndSet(false, true)) {
-                    governAt = System.nanoTime() + Governor.EVERY.toNanos();
+                if (governAt.hasPassed() && governing.compareAndSet(false, true)) {
+                    governAt = TimeMark.after(Governor.EVERY);
                     govern(governor::look);
                 } else if (!half.loss().isLost()
                         && governor.isOverdue()

@@ -1,6 +1,7 @@
 package dev.belay.qemu.pair;
 
 import dev.belay.decision.CopyStage;
+import dev.belay.os.TimeMark;
 import dev.belay.replica.HypervisorException;
 import java.time.Duration;
 
@@ -15,7 +16,7 @@ final class RaiseProgress {
     private final long after;
     private int told = -1;
     private long last = -1;
-    private long since = System.nanoTime();
+    private TimeMark since = TimeMark.now();
 
     /**
      * @param stall so long without a step it bears
@@ -42,7 +43,7 @@ final class RaiseProgress {
     /** What is told from here on is another count. */
     void beginAnew() {
         last = -1;
-        since = System.nanoTime();
+        since = TimeMark.now();
     }
 
     /**
@@ -71,9 +72,9 @@ final class RaiseProgress {
     boolean isAdvancing(long place) {
         if (place != last) {
             last = place;
-            since = System.nanoTime();
+            since = TimeMark.now();
         }
-        return System.nanoTime() - since <= stall.toNanos();
+        return !since.isOlderThan(stall);
     }
 
     void waitsFor(String jobs) {

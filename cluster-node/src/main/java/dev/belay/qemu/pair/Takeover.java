@@ -4,6 +4,7 @@ import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmSpec;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.LegFiles;
 import dev.belay.qemu.host.Laps;
@@ -230,9 +231,9 @@ public final class Takeover {
     /** Returns how the guest is. */
     private String takeOver(PairQmp qmp, boolean isInLockstep) {
         var status = look(qmp, isInLockstep ? TAKE_OVER : LOOK);
-        var end = System.nanoTime() + RUN_LIMIT.toNanos();
+        var end = TimeMark.after(RUN_LIMIT);
         while (!runs(status)) {
-            if (System.nanoTime() > end || !Waiting.millis(Waiting.POLL_MILLIS)) {
+            if (end.hasPassed() || !Waiting.millis(Waiting.POLL_MILLIS)) {
                 throw new HypervisorException(
                         replica.right()
                                 + " took over, but its guest is not running: QEMU reports '"
@@ -334,7 +335,7 @@ public final class Takeover {
 
         /** Until none is left that may still be written back. */
         private void await() throws IOException {
-            for (var told = System.nanoTime(); !marked.isEmpty(); ) {
+            for (var told = TimeMark.now(); !marked.isEmpty(); ) {
                 if (!replica.isRunning()) {
                     throw ended();
                 }
@@ -349,8 +350,8 @@ public final class Takeover {
                         .noneMatch(marked::contains)) {
                     return;
                 }
-                if (System.nanoTime() - told > TOLD.toNanos()) {
-                    told = System.nanoTime();
+                if (told.isOlderThan(TOLD)) {
+                    told = TimeMark.now();
                     log.warn(
                             "{} is still committing its latest writes to disks {}; the storage may be slow",
                             replica.right(),
@@ -366,12 +367,12 @@ public final class Takeover {
          * two.
          */
         private void stayWhenFailed() {
-            for (var told = 0L; !marked.isEmpty(); Waiting.millis(Waiting.POLL_MILLIS)) {
+            for (var nextLog = TimeMark.now(); !marked.isEmpty(); Waiting.millis(Waiting.POLL_MILLIS)) {
                 if (!replica.isRunning()) {
                     throw ended();
                 }
-                if (told == 0 || System.nanoTime() - told > TOLD.toNanos()) {
-                    told = System.nanoTime();
+                if (nextLog.hasPassed()) {
+                    nextLog = TimeMark.after(TOLD);
                     log.error(
                             "{} is running, but its latest writes could not be committed to disks {} and remain in overlay files. The storage may be full or failing. Fix it, then stop and start the VM, which has no secondary until then",
                             replica.right(),

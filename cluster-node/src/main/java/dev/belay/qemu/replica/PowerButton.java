@@ -1,5 +1,6 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
@@ -22,8 +23,8 @@ public final class PowerButton {
     private final Replica replica;
     private final AtomicBoolean asksAgent = new AtomicBoolean();
 
-    /** On System.nanoTime. Guarded by this. */
-    private Optional<Long> end = Optional.empty();
+    /** Guarded by this. */
+    private Optional<TimeMark> end = Optional.empty();
 
     PowerButton(Replica replica) {
         this.replica = replica;
@@ -31,12 +32,13 @@ public final class PowerButton {
 
     /** Whoever presses it gives up then, if not earlier. Returns at once. */
     public synchronized void within(Duration limit) {
-        long then = System.nanoTime() + limit.toNanos();
-        end = Optional.of(end.filter(known -> known - then < 0).orElse(then));
+        if (end.isEmpty() || limit.compareTo(left()) < 0) {
+            end = Optional.of(TimeMark.after(limit));
+        }
     }
 
     private synchronized Duration left() {
-        return Duration.ofNanos(end.orElseThrow() - System.nanoTime());
+        return end.orElseThrow().remaining();
     }
 
     /**
@@ -45,9 +47,9 @@ public final class PowerButton {
      * @return why it has to be killed, if it has; for people
      */
     public Optional<String> press(Duration limit) {
-        long begun = System.nanoTime();
+        var begun = TimeMark.now();
         within(limit);
-        long ran = begun;
+        var ran = begun;
         boolean stands = false;
         for (var left = left(); left.isPositive() && !stands; left = left()) {
             replica.powerDown();
@@ -60,15 +62,13 @@ public final class PowerButton {
                 return Optional.empty();
             }
             askAgent();
-            ran = status.equals("running") ? System.nanoTime() : ran;
-            stands = System.nanoTime() - ran > STANDS.toNanos();
+            ran = status.equals("running") ? TimeMark.now() : ran;
+            stands = ran.isOlderThan(STANDS);
         }
         return Optional.of(
                 "killed after %d s: the guest %s"
                         .formatted(
-                                Duration.ofNanos(System.nanoTime() - begun)
-                                        .plusMillis(500)
-                                        .toSeconds(),
+                                begun.elapsed().plusMillis(500).toSeconds(),
                                 stands ? "was paused" : "did not shut down"));
     }
 

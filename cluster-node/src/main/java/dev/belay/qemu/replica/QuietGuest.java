@@ -1,5 +1,6 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
@@ -69,16 +70,16 @@ final class QuietGuest implements GuestLine {
     }
 
     private void freeze(Duration limit) throws IOException {
-        long end = System.nanoTime() + limit.toNanos();
+        var end = TimeMark.after(limit);
         try (var agent =
                 GuestAgent.meet(
                         replica.files().agent(), AGENT_TIMEOUT, limit.plus(AGENT_TIMEOUT))) {
-            if (System.nanoTime() < end) {
+            if (!end.hasPassed()) {
                 mayBeFrozen = true;
                 agent.freeze();
             }
         }
-        if (System.nanoTime() > end) {
+        if (end.hasPassed()) {
             throw new IOException("timed out after %d s".formatted(limit.toSeconds()));
         }
     }

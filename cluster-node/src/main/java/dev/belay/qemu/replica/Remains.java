@@ -1,5 +1,6 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.LegFiles;
 import dev.belay.qemu.libvirt.StartDefinition;
@@ -11,6 +12,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -25,7 +27,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class Remains {
     private static final Logger log = LoggerFactory.getLogger(Remains.class);
-    private static final long KILL_LIMIT_MILLIS = 10_000;
+    private static final Duration KILL_LIMIT = Duration.ofSeconds(10);
     private static final long POLL_MILLIS = 2;
 
     private final Gate gate;
@@ -73,10 +75,10 @@ public final class Remains {
 
     public static void killAll(Set<ProcessId> processes) {
         processes.forEach(ProcessId::kill);
-        var end = System.nanoTime() + KILL_LIMIT_MILLIS * 1_000_000;
+        var end = TimeMark.after(KILL_LIMIT);
         var left = List.copyOf(processes);
         while (!(left = left.stream().filter(ProcessId::isAlive).toList()).isEmpty()) {
-            if (System.nanoTime() > end || !Waiting.millis(POLL_MILLIS)) {
+            if (end.hasPassed() || !Waiting.millis(POLL_MILLIS)) {
                 throw new HypervisorException(
                         "Process "
                                 + left.getFirst().pid()

@@ -1,6 +1,7 @@
 package dev.belay.qemu.replica;
 
 import dev.belay.decision.VmInput.Cause;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;
@@ -22,7 +23,7 @@ import org.slf4j.LoggerFactory;
  */
 final class ReplicaEnd {
     private static final Logger log = LoggerFactory.getLogger(ReplicaEnd.class);
-    private static final long DYING_MILLIS = 2_000;
+    private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(2);
     private static final long LAST_WORD_LOOKS = 500;
 
     private final Replica replica;
@@ -91,11 +92,8 @@ final class ReplicaEnd {
     /** Java looks after a process that is not its child every few seconds only. */
     private void withLeash() {
         replica.leashes().awaitEnd();
-        var end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(DYING_MILLIS);
-        while (replica.isMainAlive()) {
-            if (System.nanoTime() > end || !Waiting.millis(1)) {
-                return;
-            }
+        if (!Waiting.until(EXIT_TIMEOUT, 1, () -> !replica.isMainAlive())) {
+            return;
         }
         end();
     }
@@ -106,9 +104,9 @@ final class ReplicaEnd {
 
     /** A closed socket is the first sign of death, a little before the process is gone. */
     private void whenGone() {
-        var end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(DYING_MILLIS);
+        var end = TimeMark.after(EXIT_TIMEOUT);
         while (replica.isMainAlive()) {
-            if (System.nanoTime() > end) {
+            if (end.hasPassed()) {
                 replica.connections().reconnect();
                 return;
             }

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmSpec;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.QemuSettings;
@@ -93,7 +94,7 @@ public final class StorageDaemon {
             List<Integer> disks,
             Duration limit,
             Runnable check) {
-        var begun = System.nanoTime();
+        var begun = TimeMark.now();
         var opened = names("query-named-block-nodes", "node-name");
         var exported = names("query-block-exports", "id");
         for (var k : disks) {
@@ -105,8 +106,8 @@ public final class StorageDaemon {
                                 send(command, arguments),
                                 disk,
                                 path,
-                                System.nanoTime() - begun > limit.toNanos())) {
-                            pause(Duration.ofNanos(System.nanoTime() - begun));
+                                begun.isOlderThan(limit))) {
+                            pause(begun.elapsed());
                             check.run();
                         }
                     };

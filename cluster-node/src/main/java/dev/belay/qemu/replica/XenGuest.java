@@ -2,6 +2,7 @@ package dev.belay.qemu.replica;
 
 import dev.belay.model.Adopted;
 import dev.belay.model.VmSpec;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.host.XenHost;
@@ -91,7 +92,7 @@ public record XenGuest(Replica replica) {
             return;
         }
         while (!replica.isReleased() && replica.isMainAlive()) {
-            long begun = System.nanoTime();
+            var begun = TimeMark.now();
             var state = XenHost.state(id);
             if (state != XenHost.State.RUNNING && replica.isMainAlive()) {
                 if (state == XenHost.State.POWERED_OFF) {
@@ -101,7 +102,7 @@ public record XenGuest(Replica replica) {
             }
             if (!Waiting.millis(
                     Math.clamp(
-                            IDLE_FACTOR * (System.nanoTime() - begun) / 1_000_000,
+                            begun.elapsed().multipliedBy(IDLE_FACTOR).toMillis(),
                             POLL_MILLIS,
                             LIMIT.toMillis()))) {
                 return;

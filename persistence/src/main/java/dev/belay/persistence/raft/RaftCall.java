@@ -1,5 +1,6 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -16,7 +17,7 @@ final class RaftCall {
 
     private final RaftCaller caller;
     private final byte[] request;
-    private final long started = System.nanoTime();
+    private final TimeMark started = TimeMark.now();
     private final Duration timeout;
     private final CompletableFuture<byte[]> result = new CompletableFuture<>();
 
@@ -126,7 +127,7 @@ final class RaftCall {
             }
             lastFailure = why;
         }
-        var left = timeout.minusNanos(System.nanoTime() - started);
+        var left = timeout.minus(started.elapsed());
         if (left.compareTo(pause) > 0) {
             caller.later(pause, () -> retry(number, to));
         }

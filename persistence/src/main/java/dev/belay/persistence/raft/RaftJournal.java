@@ -6,6 +6,7 @@ import dev.belay.cluster.DurationTally;
 import dev.belay.cluster.LeaseAuthority;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -585,11 +586,11 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     // What the Pekko plugins use
 
     CompletionStage<Reply> append(Command.Append append) {
-        long began = System.nanoTime();
+        var began = TimeMark.now();
         return tell(append)
                 .whenComplete((_, failure) -> {
                     if (failure == null) {
-                        appends.add(Duration.ofNanos(System.nanoTime() - began));
+                        appends.add(began.elapsed());
                     }
                 });
     }

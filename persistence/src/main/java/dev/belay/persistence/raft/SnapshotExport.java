@@ -1,9 +1,11 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -24,7 +26,7 @@ final class SnapshotExport implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotExport.class);
 
     private static final String PART = ".part";
-    private static final long PAUSE_AFTER_FAILURE = TimeUnit.SECONDS.toNanos(30);
+    private static final Duration PAUSE_AFTER_FAILURE = Duration.ofSeconds(30);
 
     private final SimpleStateMachineStorage snapshots;
     private final ExecutorService worker =
@@ -32,7 +34,7 @@ final class SnapshotExport implements AutoCloseable {
                     Thread.ofPlatform().name("journal-snapshot").daemon().factory());
     private final Consumer<MVStoreException> onDamage;
     private boolean running;
-    private long notBefore = System.nanoTime();
+    private TimeMark notBefore = TimeMark.now();
     private @Nullable SingleFileSnapshotInfo finished;
 
     SnapshotExport(SimpleStateMachineStorage snapshots, Consumer<MVStoreException> onDamage) {
@@ -41,7 +43,7 @@ final class SnapshotExport implements AutoCloseable {
     }
 
     synchronized boolean isIdle() {
-        return !running && System.nanoTime() - notBefore >= 0;
+        return !running && notBefore.hasPassed();
     }
 
     /** Begins to write a snapshot of {@code view}, which is closed afterwards. */
@@ -77,7 +79,7 @@ final class SnapshotExport implements AutoCloseable {
             finished = written.orElse(null);
             running = false;
             // A full disk is not helped by trying with each entry.
-            notBefore = System.nanoTime() + (written.isPresent() ? 0 : PAUSE_AFTER_FAILURE);
+            notBefore = TimeMark.after(written.isPresent() ? Duration.ZERO : PAUSE_AFTER_FAILURE);
         }
     }
 

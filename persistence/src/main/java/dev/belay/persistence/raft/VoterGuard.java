@@ -1,5 +1,6 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.os.TimeMark;
 import dev.belay.persistence.raft.VoterRegister.Participation;
 import dev.belay.persistence.raft.VoterRegister.Standing;
 import dev.belay.persistence.raft.WireReader.MalformedException;
@@ -48,7 +49,7 @@ final class VoterGuard {
 
     private final RaftCaller caller;
     private final String voter;
-    private final long started = System.nanoTime();
+    private final TimeMark started = TimeMark.now();
     private final Map<RaftPeerId, Testimony> answers = new ConcurrentHashMap<>();
 
     /**
@@ -74,7 +75,7 @@ final class VoterGuard {
     }
 
     private void look() {
-        boolean waited = System.nanoTime() - started > PATIENCE.toNanos();
+        boolean waited = started.isOlderThan(PATIENCE);
         decide(caller.voters().size(), answers.values(), waited).ifPresent(result::complete);
         if (!result.isDone()) {
             if (waited && !isWaitTold) {

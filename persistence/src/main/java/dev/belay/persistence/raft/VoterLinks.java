@@ -1,10 +1,11 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.OptionalLong;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.apache.ratis.protocol.RaftPeerId;
@@ -29,7 +30,7 @@ final class VoterLinks {
      * When this voter last knew a leader. It is empty until the voter takes part, as the time
      * before says nothing.
      */
-    private OptionalLong ledAt = OptionalLong.empty();
+    private Optional<TimeMark> ledAt = Optional.empty();
 
     VoterLinks(RaftServer server) {
         this.server = server;
@@ -42,7 +43,7 @@ final class VoterLinks {
         var division = server.getDivision(RatisConfig.GROUP);
         var info = division.getInfo();
         if (info.getLeaderId() != null || ledAt.isEmpty()) {
-            ledAt = OptionalLong.of(System.nanoTime());
+            ledAt = Optional.of(TimeMark.now());
         }
         var role = info.getRoleInfoProto();
         if (role.hasLeaderInfo()) {
@@ -50,7 +51,7 @@ final class VoterLinks {
                     .filter(voter -> voter.getLastRpcElapsedTimeMs() > SILENCE.toMillis())
                     .map(voter -> RaftPeerId.valueOf(voter.getId().getId()))
                     .forEach(this::renew);
-        } else if (System.nanoTime() - ledAt.getAsLong() > SILENCE.toNanos()) {
+        } else if (ledAt.orElseThrow().isOlderThan(SILENCE)) {
             // The voters that are to vote for this one, or for which it is to vote, may be back,
             // too.
             others(division).forEach(this::renew);

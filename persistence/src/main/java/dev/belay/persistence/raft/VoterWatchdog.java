@@ -1,5 +1,6 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
@@ -179,18 +180,18 @@ final class VoterWatchdog {
     /** Counts for how long something has been so in one term. Used by one thread at a time. */
     private static final class Since {
         private long term = -1;
-        private long nanos;
+        private TimeMark startedAt = TimeMark.now();
 
         void since(long newTerm) {
             term = newTerm;
-            nanos = System.nanoTime();
+            startedAt = TimeMark.now();
         }
 
         boolean isFor(long inTerm, Duration limit) {
             if (inTerm != term) {
                 since(inTerm);
             }
-            return System.nanoTime() - nanos > limit.toNanos();
+            return startedAt.isOlderThan(limit);
         }
     }
 }
