@@ -89,7 +89,7 @@ class LayeringTest {
                 "config spec",
                 "http qemu tunnel health installed",
                 "tls backup",
-                "input persistence",
+                "input job persistence",
                 "admin",
                 "vm server",
                 "replica",

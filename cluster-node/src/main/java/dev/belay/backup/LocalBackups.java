@@ -1,6 +1,6 @@
 package dev.belay.backup;
 
-import dev.belay.input.ProgressJob;
+import dev.belay.job.ProgressJob;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.VmName;
 import dev.belay.os.Waiting;

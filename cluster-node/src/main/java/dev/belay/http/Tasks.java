@@ -1,8 +1,8 @@
 package dev.belay.http;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
-import dev.belay.input.Progress;
-import dev.belay.input.StepNews;
+import dev.belay.job.Progress;
+import dev.belay.job.StepNews;
 import dev.belay.model.ByteCount;
 import dev.belay.model.VmName;
 import java.time.Instant;

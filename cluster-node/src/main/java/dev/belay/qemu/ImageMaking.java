@@ -1,6 +1,6 @@
 package dev.belay.qemu;
 
-import dev.belay.input.StepNews;
+import dev.belay.job.StepNews;
 import dev.belay.model.ByteCount;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.Firmware;

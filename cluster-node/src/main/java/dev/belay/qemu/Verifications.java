@@ -1,7 +1,7 @@
 package dev.belay.qemu;
 
 import dev.belay.decision.status.Concern;
-import dev.belay.input.StepNews;
+import dev.belay.job.StepNews;
 import dev.belay.model.RunRight;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.pair.DiskVerification;

@@ -1,6 +1,6 @@
 package dev.belay.cli.common;
 
-import dev.belay.input.Progress;
+import dev.belay.job.Progress;
 import java.time.Duration;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;

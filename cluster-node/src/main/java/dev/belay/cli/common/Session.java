@@ -2,7 +2,7 @@ package dev.belay.cli.common;
 
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
-import dev.belay.input.Progress;
+import dev.belay.job.Progress;
 import java.io.BufferedReader;
 import java.io.Console;
 import java.io.IOException;

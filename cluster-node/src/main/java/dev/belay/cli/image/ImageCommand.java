@@ -7,7 +7,7 @@ import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
-import dev.belay.input.Progress;
+import dev.belay.job.Progress;
 import dev.belay.model.ByteCount;
 import java.io.FilterInputStream;
 import java.io.IOException;

@@ -19,7 +19,7 @@ import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.input.Fields;
-import dev.belay.input.ProgressJob;
+import dev.belay.job.ProgressJob;
 import dev.belay.model.VmName;
 import dev.belay.server.GuestStreams;
 import java.io.IOException;

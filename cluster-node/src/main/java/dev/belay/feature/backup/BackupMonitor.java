@@ -3,7 +3,7 @@ package dev.belay.feature.backup;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import dev.belay.decision.backup.BackupPlan.BackupTry;
 import dev.belay.entity.Reply;
-import dev.belay.input.Progress;
+import dev.belay.job.Progress;
 import dev.belay.server.GuestStreams;
 import java.time.Clock;
 import java.time.Duration;

@@ -18,7 +18,7 @@ import dev.belay.entity.Reply;
 import dev.belay.feature.vm.DiskHold;
 import dev.belay.feature.vm.VmQueries;
 import dev.belay.http.Json;
-import dev.belay.input.Progress;
+import dev.belay.job.Progress;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.GuestSystem;
 import dev.belay.model.ServerName;

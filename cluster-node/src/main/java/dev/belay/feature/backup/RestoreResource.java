@@ -20,7 +20,7 @@ import dev.belay.http.Query;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.http.Tasks;
-import dev.belay.input.Progress;
+import dev.belay.job.Progress;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.server.ServerDesk;

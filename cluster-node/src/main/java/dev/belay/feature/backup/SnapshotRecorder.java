@@ -11,7 +11,7 @@ import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.http.Caller;
 import dev.belay.http.Faults;
-import dev.belay.input.Progress;
+import dev.belay.job.Progress;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.os.Waiting;

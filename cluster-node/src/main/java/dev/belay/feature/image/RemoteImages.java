@@ -8,7 +8,7 @@ import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
 import dev.belay.http.Tasks;
-import dev.belay.input.ProgressJob;
+import dev.belay.job.ProgressJob;
 import dev.belay.server.GuestStreams;
 import java.io.IOException;
 import java.net.URI;

@@ -8,7 +8,7 @@ import dev.belay.foreign.disk.Staging;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.input.Fields;
-import dev.belay.input.StepNews;
+import dev.belay.job.StepNews;
 import dev.belay.os.Directories;
 import dev.belay.os.Failures;
 import dev.belay.replica.GuestLine;

@@ -13,7 +13,7 @@ import dev.belay.http.Query;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import dev.belay.input.ProgressJob;
+import dev.belay.job.ProgressJob;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.server.GuestStreams;

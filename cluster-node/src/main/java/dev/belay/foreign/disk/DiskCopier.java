@@ -2,7 +2,7 @@ package dev.belay.foreign.disk;
 
 import dev.belay.foreign.ImportException;
 import dev.belay.input.Fields;
-import dev.belay.input.StepNews;
+import dev.belay.job.StepNews;
 import dev.belay.model.ByteCount;
 import dev.belay.os.DurableFile;
 import dev.belay.os.LongTool;

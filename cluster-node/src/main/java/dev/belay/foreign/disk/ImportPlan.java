@@ -6,7 +6,7 @@ import dev.belay.foreign.ImportOptions;
 import dev.belay.foreign.Mapping;
 import dev.belay.input.Amounts;
 import dev.belay.input.Fields;
-import dev.belay.input.StepNews;
+import dev.belay.job.StepNews;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;

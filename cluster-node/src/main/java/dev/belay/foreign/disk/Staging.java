@@ -4,7 +4,7 @@ import dev.belay.config.NodeSettings;
 import dev.belay.foreign.ImportOptions;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
-import dev.belay.input.StepNews;
+import dev.belay.job.StepNews;
 import dev.belay.model.ServerName;
 import dev.belay.os.Directories;
 import dev.belay.qemu.disk.BulkQueue;

@@ -5,7 +5,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.foreign.disk.Staging;
 import dev.belay.http.ApiContext;
 import dev.belay.http.ProblemException;
-import dev.belay.input.ProgressJob;
+import dev.belay.job.ProgressJob;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;

@@ -3,7 +3,7 @@ package dev.belay.qemu.backup;
 import dev.belay.backup.BackupSeries;
 import dev.belay.backup.BackupWriter;
 import dev.belay.decision.backup.BackupJob;
-import dev.belay.input.StepNews;
+import dev.belay.job.StepNews;
 import dev.belay.os.LongTool;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.QemuImg;

@@ -2,7 +2,7 @@ package dev.belay.qemu.backup;
 
 import dev.belay.backup.BackgroundCheck;
 import dev.belay.backup.BackupWriter;
-import dev.belay.input.StepNews;
+import dev.belay.job.StepNews;
 import dev.belay.model.ByteCount;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;

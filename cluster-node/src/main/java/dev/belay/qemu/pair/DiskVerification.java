@@ -1,7 +1,7 @@
 package dev.belay.qemu.pair;
 
 import dev.belay.decision.CopyStage;
-import dev.belay.input.StepNews;
+import dev.belay.job.StepNews;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.ChunkSet;
 import dev.belay.qemu.disk.LegSums;

@@ -3,7 +3,7 @@ package dev.belay.foreign.libvirt;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.foreign.disk.Staging;
-import dev.belay.input.ProgressJob;
+import dev.belay.job.ProgressJob;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.VmName;

@@ -8,7 +8,7 @@ import dev.belay.backup.TestBackups;
 import dev.belay.decision.Past;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupOrder;
-import dev.belay.input.StepNews;
+import dev.belay.job.StepNews;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;

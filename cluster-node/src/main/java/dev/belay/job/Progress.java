@@ -1,4 +1,4 @@
-package dev.belay.input;
+package dev.belay.job;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;

@@ -1,4 +1,4 @@
-package dev.belay.input;
+package dev.belay.job;
 
 import dev.belay.os.Failures;
 import dev.belay.replica.GuestLine;
