@@ -39,9 +39,6 @@ final class ImageMaking implements GuestLine {
     /** What is left of the hundred is for the sum. */
     private static final int CONVERTED = 80;
 
-    /** An installer ISO or a cloud image should not wait for hours behind backups. */
-    private static final long QUEUED_FROM = 8L << 30;
-
     /** If measuring a file takes longer, a lack of space is reported in the stream instead. */
     private static final Duration RESPOND_WITHIN = Duration.ofSeconds(10);
 
@@ -133,12 +130,10 @@ final class ImageMaking implements GuestLine {
     }
 
     private WrittenImage writeInTurn(Source source, long needed, Path part) throws IOException {
-        if (needed < QUEUED_FROM) {
-            return write(source, needed, part);
-        }
         try (var _ =
                 images.bulk()
-                        .enter(
+                        .enterIfLarge(
+                                needed,
                                 BulkQueue.Urgency.BACKGROUND,
                                 0,
                                 "imports",

@@ -8,6 +8,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.VmSpec;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.disk.BulkQueue.Urgency;
 import dev.belay.qemu.disk.CopyWatch;
 import dev.belay.qemu.disk.DiskFiles;
 import java.io.IOException;
@@ -15,9 +16,6 @@ import java.util.Optional;
 
 /** Queues, reports and cancels the disk copies and overlay merges of one start. Thread-safe. */
 final class StartCopy implements CopyWatch {
-    /** A smaller image takes seconds, and should not wait hours for a restore. */
-    private static final long QUEUED_FROM = 1L << 30;
-
     private final BulkQueue queue;
     private final VmSpec spec;
     private final Runnable checkCanceled;
@@ -69,12 +67,7 @@ final class StartCopy implements CopyWatch {
     /** Queues large work that a VM needs in order to start. */
     static LocalBackups.Admission admission(BulkQueue queue, int priority, String name) {
         return (bytes, whileWaiting, work) -> {
-            if (bytes < QUEUED_FROM) {
-                work.take();
-                return;
-            }
-
-            try (var _ = queue.enter(BulkQueue.Urgency.START, priority, name, whileWaiting)) {
+            try (var _ = queue.enterIfLarge(bytes, Urgency.START, priority, name, whileWaiting)) {
                 work.take();
             }
         };

@@ -19,6 +19,12 @@ public final class BulkQueue {
     /** Bounds the memory that is used when jobs arrive in order of rising priority. */
     private static final int MAX_PER_URGENCY = 3;
 
+    /** Less takes seconds, and should not wait behind jobs that take hours. */
+    private static final long MIN_QUEUED_BYTES = 1L << 30;
+
+    /** An installer ISO or a cloud image should not wait for hours behind backups. */
+    private static final long MIN_QUEUED_BACKGROUND_BYTES = 8L << 30;
+
     private static final long CHECK_MILLIS = 100;
 
     private static final Comparator<Slot> HIGHEST_RANK_FIRST =
@@ -60,6 +66,19 @@ public final class BulkQueue {
             slot.close();
             throw e;
         }
+    }
+
+    /** Like {@link #enter}, but a small job starts at once and does not count as running. */
+    public Slot enterIfLarge(
+            long bytes, Urgency urgency, int priority, String name, Consumer<String> whileWaiting) {
+        return isLarge(bytes, urgency)
+                ? enter(urgency, priority, name, whileWaiting)
+                : new Slot(urgency, priority, name);
+    }
+
+    public static boolean isLarge(long bytes, Urgency urgency) {
+        return bytes
+                >= (urgency == Urgency.BACKGROUND ? MIN_QUEUED_BACKGROUND_BYTES : MIN_QUEUED_BYTES);
     }
 
     private synchronized void add(Slot slot) {

@@ -7,6 +7,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.os.Waiting;
+import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
@@ -104,7 +105,8 @@ final class DiskCopies {
                         .filter(base ->
                                 disks.isEmpty() || new FlushCounter(files, base).isCurrent(at))
                         .map(PairCommand::missed);
-        if (legs().mapToLong(this::bytesToRead).sum() >= SyncTicket.MIN_QUEUED_BYTES) {
+        long toRead = legs().mapToLong(this::bytesToRead).sum();
+        if (BulkQueue.isLarge(toRead, BulkQueue.Urgency.RESYNC)) {
             new PeerSums(settings, manifest, at).awaitAdmission(told, checkAborted);
             told.awaitAdmission(checkAborted);
             Reach.check(at);

@@ -61,7 +61,7 @@ public final class OfferedSums {
                 hasData |= !LegSums.isEmpty(leg(settings, replica, k));
                 bytes += Files.size(leg(settings, replica, k));
             }
-            if (bytes >= SyncTicket.MIN_QUEUED_BYTES) {
+            if (BulkQueue.isLarge(bytes, BulkQueue.Urgency.RESYNC)) {
                 var ticket = SyncTicket.of(INCOMING, spec, purpose);
                 begin(settings, replica, server, hasData, Optional.of(ticket));
             } else if (hasData) {

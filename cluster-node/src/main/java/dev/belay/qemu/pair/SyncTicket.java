@@ -14,9 +14,6 @@ import java.util.function.Consumer;
  * queue for what it receives, so servers that send to each other cannot deadlock.
  */
 public final class SyncTicket implements AutoCloseable {
-    /** Less takes seconds, and should not wait behind jobs that take hours. */
-    static final long MIN_QUEUED_BYTES = 1L << 30;
-
     private final BulkQueue queue;
     private final Urgency urgency;
     private final int priority;

@@ -6,8 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.belay.qemu.disk.BulkQueue.Slot;
 import dev.belay.qemu.disk.BulkQueue.Urgency;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 @Timeout(60)
 class BulkQueueTest {
@@ -54,6 +57,24 @@ class BulkQueueTest {
 
         early.join().close();
         late.join().close();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"MIGRATION,1", "START,1", "RESYNC,1", "BACKGROUND,8"})
+    void smallJobsNeitherWaitNorDelayOthers(Urgency urgency, long thresholdGiB) {
+        long large = thresholdGiB << 30;
+        Consumer<String> refuse =
+                running -> {
+                    throw new IllegalStateException(running);
+                };
+        queue.enterIfLarge(large - 1, urgency, 0, "small", refuse);
+        start(urgency, 0, "a");
+        start(urgency, 0, "b");
+
+        queue.enterIfLarge(large - 1, urgency, 0, "small", refuse).close();
+
+        assertThatThrownBy(() -> queue.enterIfLarge(large, urgency, 0, "large", refuse))
+                .hasMessage("a and b");
     }
 
     /** Throws the names of the running jobs if this one has to wait. */
