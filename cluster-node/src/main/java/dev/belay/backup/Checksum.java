@@ -34,7 +34,7 @@ public record Checksum(long bytes, String sha256) {
     }
 
     /** Adds up block lengths, and reports the sum after each block. */
-    static LongConsumer bytesOf(long total, Consumer<ByteCount> progress) {
+    public static LongConsumer bytesOf(long total, Consumer<ByteCount> progress) {
         var done = new AtomicLong();
         return block -> progress.accept(new ByteCount(done.addAndGet(block), total));
     }

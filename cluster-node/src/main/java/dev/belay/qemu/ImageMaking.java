@@ -183,8 +183,7 @@ final class ImageMaking implements GuestLine {
                             .formatted(Tool.word(file.toString()), result.complaint()),
                     false);
         }
-        long length = Files.size(part);
-        return WrittenImage.of(part, done -> report(CONVERTED, 100, done, length));
+        return WrittenImage.of(part, read -> report(CONVERTED, 100, read.done(), read.total()));
     }
 
     private WrittenImage copy(Source medium, Path part) throws IOException {

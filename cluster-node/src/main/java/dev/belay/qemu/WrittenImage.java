@@ -1,16 +1,18 @@
 package dev.belay.qemu;
 
 import dev.belay.backup.Checksum;
+import dev.belay.model.ByteCount;
 import dev.belay.os.DurableFile;
 import dev.belay.os.NativeDigest;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.HexFormat;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 
 /**
@@ -59,10 +61,9 @@ record WrittenImage(long bytes, String sum) {
     }
 
     /** Reads a file that another program has written, and returns when all of it is on the disk. */
-    static WrittenImage of(Path file, LongConsumer progress) throws IOException {
+    static WrittenImage of(Path file, Consumer<ByteCount> progress) throws IOException {
         DurableFile.force(file);
-        var done = new AtomicLong();
-        var sum = Checksum.of(file, block -> progress.accept(done.addAndGet(block)));
+        var sum = Checksum.of(file, Checksum.bytesOf(Files.size(file), progress));
         return new WrittenImage(sum.bytes(), sum.sha256());
     }
 }

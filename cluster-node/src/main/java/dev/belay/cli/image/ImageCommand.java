@@ -1,6 +1,7 @@
 package dev.belay.cli.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.backup.Checksum;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.ApiCommand;
@@ -8,14 +9,12 @@ import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.Table;
 import dev.belay.job.Progress;
-import dev.belay.model.ByteCount;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.LongConsumer;
+import java.util.concurrent.atomic.AtomicInteger;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -111,16 +110,17 @@ public final class ImageCommand extends ApiCommand {
                     "%s is missing, empty or unreadable.".formatted(file),
                     "With --upload, specify a file on this machine.");
         }
-        var done = new AtomicLong();
-        LongConsumer sent =
-                block -> {
-                    var now = new ByteCount(done.addAndGet(block), length);
-                    if (now.percent() > new ByteCount(now.done() - block, length).percent()) {
-                        session.report(
-                                "Uploading %s: %d%% (%s)"
-                                        .formatted(name, now.percent(), now.text()));
-                    }
-                };
+        var reported = new AtomicInteger();
+        var sent =
+                Checksum.bytesOf(
+                        length,
+                        now -> {
+                            if (now.percent() > reported.getAndSet(now.percent())) {
+                                session.report(
+                                        "Uploading %s: %d%% (%s)"
+                                                .formatted(name, now.percent(), now.text()));
+                            }
+                        });
         try (var in =
                 new FilterInputStream(Files.newInputStream(file)) {
                     @Override

@@ -18,7 +18,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.atomic.AtomicLong;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.scaladsl.model.EntityStreamException;
 import org.apache.pekko.stream.StreamTcpException;
@@ -66,15 +65,11 @@ record RemoteImages(
                                 throw new IOException(
                                         "it is missing or not a regular file. Check the path on the server");
                             }
-                            long length = Files.size(file);
-                            var done = new AtomicLong();
-                            expected.verify(
-                                    Checksum.of(
-                                                    file,
-                                                    block ->
-                                                            progress.bytes(
-                                                                    done.addAndGet(block), length))
-                                            .sha256());
+                            var blocks =
+                                    Checksum.bytesOf(
+                                            Files.size(file),
+                                            read -> progress.bytes(read.done(), read.total()));
+                            expected.verify(Checksum.of(file, blocks).sha256());
                         });
         return releasing(
                 Tasks.then(
