@@ -23,14 +23,6 @@ public interface ImageStore {
         Optional<String> admit(ClusterImage image);
     }
 
-    /**
-     * Begins to make an image of a file of this server. The line tells how far it is; who closes it
-     * breaks that off. Fails with a sentence for people.
-     *
-     * @param file an absolute path
-     */
-    CompletionStage<GuestLine> add(String name, String file, Admission admission);
-
     /** Opens an image that is whole here, for a server that lacks it. */
     CompletionStage<GuestLine> read(ClusterImage image);
 

@@ -47,11 +47,6 @@ public record GuestStreams(
                 refs.<ByteString>resolveSinkRef(opened.toGuest()).getSink());
     }
 
-    /** A line of this node. */
-    public static GuestStreams here(GuestLine line) {
-        return new GuestStreams(source(line), sink(line));
-    }
-
     /** What comes, for somebody who says nothing. Whoever stops listening closes the line. */
     public Source<ByteString, NotUsed> listening() {
         return Source.<ByteString>maybe()

@@ -1,6 +1,8 @@
 package dev.belay.backup;
 
+import dev.belay.job.Progress;
 import dev.belay.job.ProgressJob;
+import dev.belay.job.ProgressLines;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.VmName;
 import dev.belay.os.Waiting;
@@ -103,25 +105,16 @@ public final class LocalBackups implements BackupStore {
     @Override
     public CompletionStage<GuestLine> verify(String folder) {
         var backup = new BackupDirectory(Path.of(folder));
-        return CompletableFuture.completedFuture(
-                new ProgressJob(
-                        "verify " + backup.name(),
-                        job -> {
-                            admission.run(
-                                    backup.restoredBytes(),
-                                    job::waitingFor,
-                                    () -> requireIntact(backup, job));
-                            job.tell(
-                                    Map.of(
-                                            "done",
-                                            true,
-                                            "restoredBytes",
-                                            backup.restoredBytes(),
-                                            "specification",
-                                            backup.withImages(
-                                                    backup.specification().orElseThrow(),
-                                                    backup.path())));
-                        }));
+        var job = new ProgressJob("verify " + backup.name(), started -> verify(backup, started));
+        return CompletableFuture.completedFuture(new ProgressLines(job));
+    }
+
+    private void verify(BackupDirectory backup, ProgressJob job) throws IOException {
+        admission.run(backup.restoredBytes(), job::waitingFor, () -> requireIntact(backup, job));
+        var spec = backup.withImages(backup.specification().orElseThrow(), backup.path());
+        job.tell(
+                Progress.succeeded(
+                        Map.of("restoredBytes", backup.restoredBytes(), "specification", spec)));
     }
 
     /** Reads on another thread, so that a hung mount cannot keep its place in the queue. */

@@ -1,6 +1,7 @@
 package dev.belay.http;
 
-import dev.belay.server.GuestStreams;
+import dev.belay.job.Progress;
+import dev.belay.job.ProgressLines;
 import java.util.List;
 import org.apache.pekko.http.javadsl.model.ContentType;
 import org.apache.pekko.http.javadsl.model.ContentTypes;
@@ -57,11 +58,8 @@ public final class Answers {
     }
 
     /** Streams the progress of long work, one JSON object per line. */
-    public static HttpResponse progress(GuestStreams lines) {
-        return progress(lines.listening());
-    }
-
-    public static HttpResponse progress(Source<ByteString, ?> lines) {
+    public static HttpResponse progress(Source<Progress, ?> updates) {
+        var lines = updates.map(ProgressLines::encode);
         return HttpResponse.create().withEntity(HttpEntities.createChunked(LINES, lines));
     }
 }

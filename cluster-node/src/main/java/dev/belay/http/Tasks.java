@@ -1,8 +1,6 @@
 package dev.belay.http;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import dev.belay.job.Progress;
-import dev.belay.job.StepNews;
 import dev.belay.model.ByteCount;
 import dev.belay.model.VmName;
 import java.time.Instant;
@@ -24,7 +22,6 @@ import org.apache.pekko.stream.Materializer;
 import org.apache.pekko.stream.javadsl.Keep;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
-import org.apache.pekko.util.ByteString;
 
 /** The long operations that were started through this node. Thread-safe. */
 public final class Tasks {
@@ -88,11 +85,9 @@ public final class Tasks {
     /**
      * Streams the progress, or with {@code Prefer: respond-async} answers at once and lets the work
      * continue without the client.
-     *
-     * @param lines one JSON object in each element
      */
     public HttpResponse answer(
-            HttpRequest request, String title, Optional<VmName> vm, Source<ByteString, ?> lines) {
+            HttpRequest request, String title, Optional<VmName> vm, Source<Progress, ?> lines) {
         var tracked = track(RouteTable.find(request).orElseThrow().id(), title, vm, lines);
         if (request.getHeader("Prefer")
                 .filter(header -> header.value().contains("respond-async"))
@@ -108,8 +103,8 @@ public final class Tasks {
     }
 
     /** Returns the same lines. While they flow, they are a task. */
-    public Source<ByteString, Task> track(
-            String operation, String title, Optional<VmName> vm, Source<ByteString, ?> lines) {
+    public Source<Progress, Task> track(
+            String operation, String title, Optional<VmName> vm, Source<Progress, ?> lines) {
         long id = nextId();
         return lines.viaMat(KillSwitches.single(), Keep.right())
                 .mapMaterializedValue(end ->
@@ -147,26 +142,13 @@ public final class Tasks {
         return task;
     }
 
-    private synchronized void hear(long id, ByteString lines) {
-        for (var line : lines.utf8String().lines().toList()) {
-            try {
-                var step = Progress.parse(line);
-                var state =
-                        step.done()
-                                ? State.DONE
-                                : step.error().isPresent() ? State.FAILED : State.RUNNING;
-                all.computeIfPresent(
-                        id,
-                        (_, task) ->
-                                task.with(
-                                        state,
-                                        step.done() ? 100 : step.percent(),
-                                        step.error().or(step::warning),
-                                        Optional.of(step)));
-            } catch (JsonProcessingException _) {
-                // The client gets the line as it is.
-            }
-        }
+    private synchronized void hear(long id, Progress step) {
+        var state =
+                step.done() ? State.DONE : step.error().isPresent() ? State.FAILED : State.RUNNING;
+        int percent = step.done() ? 100 : step.percent();
+        var message = step.error().or(step::warning);
+        all.computeIfPresent(
+                id, (_, task) -> task.with(state, percent, message, Optional.of(step)));
     }
 
     private synchronized void end(long id, boolean isBroken) {
@@ -194,21 +176,14 @@ public final class Tasks {
      * Chains two operations: the second replaces the first one's last line. If it cannot begin,
      * that is the error.
      */
-    public static Source<ByteString, ?> then(
-            Source<ByteString, ?> first,
-            Function<Progress, CompletionStage<Source<ByteString, ?>>> second) {
-        return first.flatMapConcat(line -> {
-            var step = Progress.parse(line.utf8String());
+    public static Source<Progress, ?> then(
+            Source<Progress, ?> first,
+            Function<Progress, CompletionStage<Source<Progress, ?>>> second) {
+        return first.flatMapConcat(step -> {
             if (!step.done()) {
-                return Source.single(line);
+                return Source.single(step);
             }
-            var warning =
-                    Source.from(
-                            step
-                                    .warning()
-                                    .map(text -> line(Map.of("done", false, "warning", text)))
-                                    .stream()
-                                    .toList());
+            var warning = Source.from(step.warning().map(Progress::ofWarning).stream().toList());
             var next = HttpApi.caught(() -> second.apply(step)).exceptionally(Tasks::error);
             return warning.concat(
                     Source.completionStage(next)
@@ -217,18 +192,8 @@ public final class Tasks {
         });
     }
 
-    private static Source<ByteString, ?> error(Throwable thrown) {
+    private static Source<Progress, ?> error(Throwable thrown) {
         var problem = Faults.problem(thrown, "task");
-        return Source.single(
-                line(
-                        Map.of(
-                                "done",
-                                false,
-                                "error",
-                                (problem.detail() + " " + problem.hint()).strip())));
-    }
-
-    public static ByteString line(Map<String, Object> fields) {
-        return ByteString.fromArray(StepNews.line(fields));
+        return Source.single(Progress.failed((problem.detail() + " " + problem.hint()).strip()));
     }
 }

@@ -3,34 +3,67 @@ package dev.belay.job;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.ByteCount;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
- * One line of the progress stream of a backup or an image import.
+ * One update from a job: how far it is, a warning, or its outcome.
  *
- * @param text the line as it came
+ * @param done whether the job has succeeded
  * @param bytes the progress of the current phase
- * @param name the imported image
- * @param folder the new backup's directory
- * @param removed the older backups that were removed
+ * @param result the job's own fields, such as a backup's directory. Includes any that only a newer
+ *     node knows, so that they reach the client
  */
 public record Progress(
-        String text,
         boolean done,
         int percent,
         Optional<ByteCount> bytes,
         Optional<String> waitingFor,
         Optional<String> error,
         Optional<String> warning,
-        String server,
-        String name,
-        String folder,
-        String mountPoint,
-        String fileSystem,
-        List<String> removed) {
+        ObjectNode result) {
     private static final ObjectMapper JSON = new ObjectMapper();
+    private static final Optional<String> NONE = Optional.empty();
+    private static final List<String> COMMON_FIELDS =
+            List.of("done", "percent", "bytes", "totalBytes", "waitingFor", "error", "warning");
+
+    static Progress running(int percent, Optional<ByteCount> bytes, Optional<String> waitingFor) {
+        return new Progress(false, percent, bytes, waitingFor, NONE, NONE, JSON.createObjectNode());
+    }
+
+    public static Progress succeeded(Map<String, ?> result) {
+        return new Progress(true, 0, Optional.empty(), NONE, NONE, NONE, JSON.valueToTree(result));
+    }
+
+    public static Progress failed(String why) {
+        return new Progress(
+                false, 0, Optional.empty(), NONE, Optional.of(why), NONE, JSON.createObjectNode());
+    }
+
+    public static Progress ofWarning(String text) {
+        return running(0, Optional.empty(), NONE).withWarning(Optional.of(text));
+    }
+
+    public Progress withWarning(Optional<String> text) {
+        return new Progress(done, percent, bytes, waitingFor, error, text, result);
+    }
+
+    public String server() {
+        return result.path("server").asText();
+    }
+
+    /** Returns the new backup's directory. */
+    public String folder() {
+        return result.path("folder").asText();
+    }
+
+    /** Returns the older backups that were removed. */
+    public List<String> removed() {
+        return result.path("removed").valueStream().map(JsonNode::asText).toList();
+    }
 
     /** Describes the progress to a user. */
     public String summary() {
@@ -44,10 +77,22 @@ public record Progress(
                                         .orElse(""));
     }
 
+    /** Returns the JSON that clients and other nodes receive. */
+    public String text() {
+        var line = JSON.createObjectNode().put("done", done);
+        if (!done && error.isEmpty() && warning.isEmpty()) {
+            line.put("percent", percent);
+        }
+        bytes.ifPresent(count -> line.put("bytes", count.done()).put("totalBytes", count.total()));
+        waitingFor.ifPresent(what -> line.put("waitingFor", what));
+        error.ifPresent(why -> line.put("error", why));
+        warning.ifPresent(text -> line.put("warning", text));
+        return line.setAll(result).toString();
+    }
+
     public static Progress parse(String text) throws JsonProcessingException {
-        var line = JSON.readTree(text);
+        var line = JSON.readTree(text) instanceof ObjectNode read ? read : JSON.createObjectNode();
         return new Progress(
-                text,
                 line.path("done").asBoolean(),
                 line.path("percent").asInt(),
                 Optional.ofNullable(line.get("bytes"))
@@ -56,11 +101,6 @@ public record Progress(
                 Optional.ofNullable(line.get("waitingFor")).map(JsonNode::asText),
                 Optional.ofNullable(line.get("error")).map(JsonNode::asText),
                 Optional.ofNullable(line.get("warning")).map(JsonNode::asText),
-                line.path("server").asText(),
-                line.path("name").asText(),
-                line.path("folder").asText(),
-                line.path("mountPoint").asText(),
-                line.path("fileSystem").asText(),
-                line.path("removed").valueStream().map(JsonNode::asText).toList());
+                line.deepCopy().remove(COMMON_FIELDS));
     }
 }

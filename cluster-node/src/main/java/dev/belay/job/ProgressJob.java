@@ -1,16 +1,21 @@
 package dev.belay.job;
 
 import dev.belay.os.Failures;
-import dev.belay.replica.GuestLine;
 import java.io.IOException;
-import java.util.Map;
+import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.apache.pekko.Done;
+import org.apache.pekko.stream.javadsl.Source;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Blocking work that reports progress. It begins with the first read, and closing cancels it. */
-public final class ProgressJob implements GuestLine {
+/** Blocking work that reports progress. It has its own thread, and closing cancels it. */
+public final class ProgressJob implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ProgressJob.class);
 
     /** The message of what it throws is shown to the user. */
@@ -20,12 +25,38 @@ public final class ProgressJob implements GuestLine {
 
     private final StepNews news = new StepNews();
     private final AtomicBoolean isBegun = new AtomicBoolean();
-    private final Thread thread;
+    private final CountDownLatch readOrClosed = new CountDownLatch(1);
+    private final Runnable onFirstRead;
+    private final Runnable onCancel;
     private volatile boolean isCanceled;
     private boolean isCommitted;
 
+    /** Creates a job that begins with the first read. Canceling it interrupts its thread. */
     public ProgressJob(String name, Work work) {
-        thread = Thread.ofPlatform().daemon().name(name).unstarted(() -> run(work));
+        var thread = newThread(name, work);
+        onFirstRead = thread::start;
+        onCancel = thread::interrupt;
+    }
+
+    /**
+     * Creates a job that begins with {@link #start} and is never interrupted. This suits work that
+     * already holds resources, which it must release even if there is no reader.
+     *
+     * @param onCancel runs on each {@link #close}, also after the work has ended
+     */
+    public ProgressJob(Runnable onCancel) {
+        this.onFirstRead = () -> {};
+        this.onCancel = onCancel;
+    }
+
+    public ProgressJob start(String name, Work work) {
+        newThread(name, work).start();
+        return this;
+    }
+
+    /** Storage that hangs would block the carrier of a virtual thread. */
+    private Thread newThread(String name, Work work) {
+        return Thread.ofPlatform().daemon().name(name).unstarted(() -> run(work));
     }
 
     private void run(Work work) {
@@ -35,7 +66,7 @@ public final class ProgressJob implements GuestLine {
             Thread.currentThread().interrupt();
         } catch (IOException | RuntimeException e) {
             log.info("{} failed: {}", Thread.currentThread().getName(), e.toString());
-            news.failed(String.valueOf(Failures.unwrap(e).getMessage()));
+            tell(Progress.failed(String.valueOf(Failures.unwrap(e).getMessage())));
         } finally {
             Thread.interrupted();
             news.end();
@@ -72,29 +103,59 @@ public final class ProgressJob implements GuestLine {
         isCommitted = true;
     }
 
-    public void tell(Map<String, Object> line) {
-        news.tell(line);
+    public boolean isCanceled() {
+        return isCanceled;
     }
 
-    @Override
-    public byte[] read() throws IOException {
+    public void tell(Progress update) {
+        news.tell(update);
+    }
+
+    /** Returns a reporter that never throws, for work that checks for cancellation itself. */
+    public StepNews news() {
+        return news;
+    }
+
+    /** Returns false if the job is neither read nor closed in time. */
+    public boolean awaitReader(Duration timeout) throws InterruptedException {
+        return readOrClosed.await(timeout.toMillis(), TimeUnit.MILLISECONDS);
+    }
+
+    /** Returns the updates, for one reader. When the stream ends, the job is closed. */
+    public Source<Progress, ?> progress() {
+        return Source.unfoldResourceAsync(
+                () -> CompletableFuture.completedFuture(this),
+                _ -> CompletableFuture.supplyAsync(this::next, Thread::startVirtualThread),
+                _ -> {
+                    close();
+                    return CompletableFuture.completedFuture(Done.getInstance());
+                });
+    }
+
+    Optional<Progress> next() {
         if (!isBegun.getAndSet(true)) {
-            thread.start();
+            onFirstRead.run();
+            readOrClosed.countDown();
         }
-        return news.next();
+        try {
+            return news.next();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException("Interrupted while waiting for progress", e);
+        }
+    }
+
+    private synchronized boolean tryCancel() {
+        isCanceled = !isCommitted;
+        return isCanceled;
     }
 
     @Override
-    public void write(byte[] bytes) {
-        throw new UnsupportedOperationException("A progress stream is read-only.");
-    }
-
-    @Override
-    public synchronized void close() {
-        if (!isCommitted) {
-            isCanceled = true;
-            thread.interrupt();
+    public void close() {
+        if (tryCancel()) {
+            onCancel.run();
         }
+        readOrClosed.countDown();
         news.end();
     }
 }

@@ -111,7 +111,7 @@ final class Backups {
                         release);
         recent.keySet().removeIf(earlier -> !earlier.isActive());
         recent.put(backup, vm);
-        return backup;
+        return backup.lines();
     }
 
     private BackupSource snapshot(RunRight right, Runnable release) {

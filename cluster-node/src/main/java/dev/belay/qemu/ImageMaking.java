@@ -1,6 +1,7 @@
 package dev.belay.qemu;
 
-import dev.belay.job.StepNews;
+import dev.belay.job.Progress;
+import dev.belay.job.ProgressJob;
 import dev.belay.model.ByteCount;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.Firmware;
@@ -13,27 +14,22 @@ import dev.belay.qemu.disk.ImageSource;
 import dev.belay.qemu.disk.ImageSource.Source;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore.Admission;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes an image of the cluster of somebody's file. It tells in lines of JSON how far it is. Who
- * stops listening breaks it off; then nothing of it is left.
+ * Makes an image of the cluster of somebody's file. If its job is canceled, nothing of it is left.
  */
-final class ImageMaking implements GuestLine {
+final class ImageMaking {
     private static final Logger log = LoggerFactory.getLogger(ImageMaking.class);
 
     /** What is left of the hundred is for the sum. */
@@ -47,9 +43,7 @@ final class ImageMaking implements GuestLine {
     private final String name;
     private final Path file;
     private final Admission admission;
-    private final StepNews news = new StepNews();
-    private final CountDownLatch heard = new CountDownLatch(1);
-    private volatile boolean isUnwanted;
+    private final ProgressJob job;
     private boolean hasBegun;
 
     ImageMaking(
@@ -57,22 +51,25 @@ final class ImageMaking implements GuestLine {
             ServerImages images,
             String name,
             Path file,
-            Admission admission) {
+            Admission admission,
+            ProgressJob job) {
         this.settings = settings;
         this.images = images;
         this.name = name;
         this.file = file;
         this.admission = admission;
+        this.job = job;
     }
 
     /**
      * Returns when there is an image, or nothing of it.
      *
-     * @param whenBegun gets the line once it is known that the file can become one. Otherwise this
+     * @param whenBegun gets the job once it is known that the file can become one. Otherwise this
      *     fails with what is wrong
-     * @param listensWithin if nobody reads the line by then, whoever asked was told that it failed
+     * @param listensWithin if nobody reads the job by then, whoever asked was told that it failed
      */
-    void run(Consumer<GuestLine> whenBegun, Duration listensWithin) throws IOException {
+    void run(Consumer<ProgressJob> whenBegun, Duration listensWithin)
+            throws IOException, InterruptedException {
         var trouble = FileTrouble.of("The file", file);
         if (trouble.isPresent()) {
             throw new HypervisorException(
@@ -96,7 +93,9 @@ final class ImageMaking implements GuestLine {
                             });
             images.refuseWithoutRoom(needed);
             begin(whenBegun);
-            awaitListener(listensWithin);
+            if (!job.awaitReader(listensWithin)) {
+                throw new HypervisorException("Timed out waiting for the client.", false);
+            }
             sources.refuseCutOff(source, _ -> refuseUnwanted());
             admit(part, source, writeInTurn(source, needed, part));
         } catch (IOException | RuntimeException e) {
@@ -104,28 +103,16 @@ final class ImageMaking implements GuestLine {
                 throw e;
             }
             log.warn("Could not create image '{}' from {}", name, file, e);
-            news.failed(String.valueOf(e.getMessage()));
+            job.tell(Progress.failed(String.valueOf(e.getMessage())));
         } finally {
             images.giveUp(part);
-            news.end();
         }
     }
 
-    private void begin(Consumer<GuestLine> whenBegun) {
+    private void begin(Consumer<ProgressJob> whenBegun) {
         if (!hasBegun) {
             hasBegun = true;
-            whenBegun.accept(this);
-        }
-    }
-
-    private void awaitListener(Duration limit) throws IOException {
-        try {
-            if (!heard.await(limit.toMillis(), TimeUnit.MILLISECONDS)) {
-                throw new HypervisorException("Timed out waiting for the client.", false);
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new IOException(e);
+            whenBegun.accept(job);
         }
     }
 
@@ -139,7 +126,7 @@ final class ImageMaking implements GuestLine {
                                 "imports",
                                 running -> {
                                     refuseUnwanted();
-                                    news.waitingFor(running);
+                                    job.news().waitingFor(running);
                                 })) {
             return write(source, needed, part);
         }
@@ -152,7 +139,7 @@ final class ImageMaking implements GuestLine {
         if (from == 0) {
             images.refuseWithoutRoomAt(count); // Only the first phase writes.
         }
-        news.bytes(from + count.percent() * (to - from) / 100, done, total);
+        job.news().bytes(from + count.percent() * (to - from) / 100, done, total);
     }
 
     private WrittenImage write(Source source, long needed, Path part) throws IOException {
@@ -205,7 +192,7 @@ final class ImageMaking implements GuestLine {
     }
 
     private void refuseUnwanted() {
-        if (isUnwanted) {
+        if (job.isCanceled()) {
             throw new HypervisorException("The image import was canceled.", false);
         }
     }
@@ -229,33 +216,13 @@ final class ImageMaking implements GuestLine {
             }
             throw new HypervisorException(refusal.get(), false);
         }
-        var line =
-                new HashMap<String, Object>(
-                        Map.of("done", true, "server", settings.serverName(), "name", name));
-        if (!source.medium()) {
-            BootLayout.of(settings, images.paths().file(image).toString(), "qcow2")
-                    .mismatch(Firmware.BIOS)
-                    .ifPresent(why -> line.put("warning", "This image " + why));
-        }
-        news.tell(line);
-    }
-
-    @Override
-    public byte[] read() throws IOException {
-        heard.countDown();
-        return news.next();
-    }
-
-    @Override
-    public void write(byte[] bytes) {
-        throw new UnsupportedOperationException("An image stream is read-only.");
-    }
-
-    /** Whoever wanted it is gone, or has read its end. */
-    @Override
-    public void close() {
-        isUnwanted = true;
-        heard.countDown();
-        news.end();
+        var mismatch =
+                source.medium()
+                        ? Optional.<String>empty()
+                        : BootLayout.of(settings, images.paths().file(image).toString(), "qcow2")
+                                .mismatch(Firmware.BIOS);
+        job.tell(
+                Progress.succeeded(Map.of("server", settings.serverName(), "name", name))
+                        .withWarning(mismatch.map(why -> "This image " + why)));
     }
 }

@@ -1,5 +1,7 @@
 package dev.belay.qemu;
 
+import dev.belay.job.ImageJobs;
+import dev.belay.job.ProgressJob;
 import dev.belay.model.ByteCount;
 import dev.belay.model.ClusterImage;
 import dev.belay.os.DurableFile;
@@ -36,7 +38,7 @@ import org.slf4j.LoggerFactory;
  * {@link ImageStore} in a folder beside the disks. A file there gets the name by which VMs find it
  * when all of its bytes are on the disk, so no VM starts with half an image.
  */
-final class ServerImages implements ImageStore {
+final class ServerImages implements ImageJobs {
     private static final Logger log = LoggerFactory.getLogger(ServerImages.class);
     private static final String UNFINISHED = ".unfinished";
     private static final String DAMAGED = ".damaged";
@@ -104,7 +106,7 @@ final class ServerImages implements ImageStore {
 
     /** Uses a thread of its own, as the file may lie on storage that hangs. */
     @Override
-    public CompletionStage<GuestLine> add(String name, String file, Admission admission) {
+    public CompletionStage<ProgressJob> add(String name, String file, Admission admission) {
         if (!additions.tryAcquire()) {
             return CompletableFuture.failedFuture(
                     new HypervisorException(
@@ -112,13 +114,11 @@ final class ServerImages implements ImageStore {
                                     .formatted(settings.serverName(), MAX_ADDITIONS),
                             false));
         }
-        var begins = new CompletableFuture<GuestLine>();
-        Thread.ofPlatform()
-                .daemon()
-                .name("add image " + name)
-                .start(() -> {
+        var begins = new CompletableFuture<ProgressJob>();
+        ProgressJob.Work work =
+                job -> {
                     try {
-                        new ImageMaking(settings, this, name, Path.of(file), admission)
+                        new ImageMaking(settings, this, name, Path.of(file), admission, job)
                                 .run(begins::complete, LISTENS_WITHIN);
                     } catch (IOException e) {
                         log.warn("Could not import {} as an image", file, e);
@@ -131,7 +131,8 @@ final class ServerImages implements ImageStore {
                     } finally {
                         additions.release();
                     }
-                });
+                };
+        new ProgressJob(() -> {}).start("add image " + name, work);
         return begins;
     }
 

@@ -1,7 +1,9 @@
 package dev.belay.qemu;
 
 import dev.belay.decision.status.Concern;
-import dev.belay.job.StepNews;
+import dev.belay.job.Progress;
+import dev.belay.job.ProgressJob;
+import dev.belay.job.ProgressLines;
 import dev.belay.model.RunRight;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.pair.DiskVerification;
@@ -46,20 +48,17 @@ final class Verifications {
                                         "VM '%s' has just lost its second disk copy"
                                                 .formatted(right.vm()),
                                         false));
-        var job = new Job();
+        var job = new ProgressJob(() -> {});
         if (half.state().isSecondary()) {
             OfferedSums.offerAgain(shared.settings(), half);
-            job.news.end();
+            job.close();
         } else if (shared.verifying().add(right.vm())) {
-            Thread.ofPlatform()
-                    .daemon()
-                    .name("verify-" + right.vm())
-                    .start(() -> job.run(half, repair));
+            job.start("verify-" + right.vm(), _ -> run(half, repair, job));
         } else {
             throw new HypervisorException(
                     "VM '%s' is already being verified".formatted(right.vm()), false);
         }
-        return job;
+        return new ProgressLines(job);
     }
 
     /** Returns a problem for each VM on this server whose copies are known to differ. */
@@ -82,100 +81,73 @@ final class Verifications {
                         .formatted(primary.server(), primary.vm()));
     }
 
-    private final class Job implements GuestLine {
-        private final StepNews news = new StepNews();
-        private volatile boolean canceled;
+    private void run(PairHalf half, boolean repair, ProgressJob job) {
+        var vm = half.replica().right().vm();
+        Progress result;
+        try {
+            result = Progress.succeeded(verify(half, repair, job));
+        } catch (IOException | RuntimeException e) {
+            log.warn("Verification of {} failed", vm, e);
+            result = Progress.failed(explain(half, e, job));
+        } finally {
+            shared.verifying().remove(vm);
+        }
+        job.tell(result);
+    }
 
-        private void run(PairHalf half, boolean repair) {
-            var vm = half.replica().right().vm();
-            Map<String, Object> result;
-            try {
-                result = verify(half, repair);
-            } catch (IOException | RuntimeException e) {
-                log.warn("Verification of {} failed", vm, e);
-                result = Map.of("done", false, "error", explain(half, e));
-            } finally {
-                shared.verifying().remove(vm);
+    /** A read fails a moment before the loss of its copy is noticed. */
+    private String explain(PairHalf half, Exception failure, ProgressJob job) {
+        boolean isInterrupted =
+                !job.isCanceled()
+                        && Waiting.until(
+                                LOSS_NOTICED,
+                                () -> !half.replica().isRunning() || !half.writesToBoth());
+        return isInterrupted
+                ? "replication was interrupted, because the VM was powered off, failed over or lost a disk copy. Try again when the VM is protected"
+                : String.valueOf(failure.getMessage());
+    }
+
+    private Map<String, Object> verify(PairHalf half, boolean repair, ProgressJob job) throws IOException {
+        var right = half.replica().right();
+        var verification = new DiskVerification(shared.settings(), half, job::isCanceled);
+        var bytes = verification.compare(shared.bulk(), job.news());
+        boolean differs = bytes.values().stream().anyMatch(count -> count > 0);
+        if (differs) {
+            log.warn("The disk copies of {} differ. Bytes per disk: {}", right.vm(), bytes);
+        }
+        if (differs && repair) {
+            shared.work().aloneStep(right.vm(), verification::outdatePeer);
+            job.tell(
+                    Progress.ofWarning(
+                            "the copies differ; the VM is unprotected until the resync completes"));
+            job.news().percent(95);
+        } else if (differs) {
+            shared.work().aloneStep(right.vm(), verification::recordDifferences);
+        }
+        return Map.of(
+                "server",
+                right.server().value(),
+                "peer",
+                half.state().partner().server().value(),
+                "differingBytes",
+                bytes,
+                "repaired",
+                differs && repair && awaitResync(half, job));
+    }
+
+    private boolean awaitResync(PairHalf old, ProgressJob job) {
+        long since = System.nanoTime();
+        while (!job.isCanceled() && old.replica().isRunning() && Waiting.millis(100)) {
+            var next = pairs.find(old.replica().right()).filter(half -> half != old);
+            if (next.filter(PairHalf::writesToBoth).isPresent()) {
+                return true;
             }
-            news.tell(result);
-            news.end();
-        }
-
-        /** A read fails a moment before the loss of its copy is noticed. */
-        private String explain(PairHalf half, Exception failure) {
-            boolean isInterrupted =
-                    !canceled
-                            && Waiting.until(
-                                    LOSS_NOTICED,
-                                    () -> !half.replica().isRunning() || !half.writesToBoth());
-            return isInterrupted
-                    ? "replication was interrupted, because the VM was powered off, failed over or lost a disk copy. Try again when the VM is protected"
-                    : String.valueOf(failure.getMessage());
-        }
-
-        private Map<String, Object> verify(PairHalf half, boolean repair) throws IOException {
-            var right = half.replica().right();
-            var verification = new DiskVerification(shared.settings(), half, () -> canceled);
-            var bytes = verification.compare(shared.bulk(), news);
-            boolean differs = bytes.values().stream().anyMatch(count -> count > 0);
-            if (differs) {
-                log.warn("The disk copies of {} differ. Bytes per disk: {}", right.vm(), bytes);
+            if (next.isPresent()) {
+                since = System.nanoTime();
+            } else if (System.nanoTime() - since > RESYNC_BEGINS.toNanos()) {
+                break;
             }
-            if (differs && repair) {
-                shared.work().aloneStep(right.vm(), verification::outdatePeer);
-                news.tell(
-                        Map.of(
-                                "done",
-                                false,
-                                "warning",
-                                "the copies differ; the VM is unprotected until the resync completes"));
-                news.percent(95);
-            } else if (differs) {
-                shared.work().aloneStep(right.vm(), verification::recordDifferences);
-            }
-            return Map.of(
-                    "done",
-                    true,
-                    "server",
-                    right.server().value(),
-                    "peer",
-                    half.state().partner().server().value(),
-                    "differingBytes",
-                    bytes,
-                    "repaired",
-                    differs && repair && awaitResync(half));
         }
-
-        private boolean awaitResync(PairHalf old) {
-            long since = System.nanoTime();
-            while (!canceled && old.replica().isRunning() && Waiting.millis(100)) {
-                var next = pairs.find(old.replica().right()).filter(half -> half != old);
-                if (next.filter(PairHalf::writesToBoth).isPresent()) {
-                    return true;
-                }
-                if (next.isPresent()) {
-                    since = System.nanoTime();
-                } else if (System.nanoTime() - since > RESYNC_BEGINS.toNanos()) {
-                    break;
-                }
-            }
-            return false;
-        }
-
-        @Override
-        public byte[] read() throws IOException {
-            return news.next();
-        }
-
-        @Override
-        public void write(byte[] bytes) {
-            throw new UnsupportedOperationException("A verification stream is read-only.");
-        }
-
-        @Override
-        public void close() {
-            canceled = true;
-            news.end();
-        }
+        return false;
     }
 }

@@ -82,6 +82,8 @@ import dev.belay.feature.upgrade.UpgradeFeature;
 import dev.belay.feature.upgrade.Versions;
 import dev.belay.feature.vm.VmFeature;
 import dev.belay.foreign.disk.Staging;
+import dev.belay.job.Progress;
+import dev.belay.job.ProgressLines;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.Epoch;
@@ -298,7 +300,8 @@ public final class FakeAdmin
             Map.of(ALPHA, Map.of(), BETA, Map.of());
 
     /** Makes one at once, whatever the file is. A name with "iso" is that of a medium. */
-    private CompletionStage<Reply<GuestStreams>> addImage(String name, String file, Asked by) {
+    private CompletionStage<Reply<Source<Progress, ?>>> addImage(
+            String name, String file, Asked by) {
         adding.accept(file);
         if (file.endsWith(".txt")) {
             return CompletableFuture.completedFuture(
@@ -307,14 +310,8 @@ public final class FakeAdmin
         var image = new ClusterImage(name, "5".repeat(64), name.contains("iso"), 1000, 64);
         request(Singletons.IMAGES, new ImageInput.AddImage(image), Optional.of(by));
         copies = Map.of(ALPHA, Map.of(image.reference(), ""), BETA, Map.of());
-        return CompletableFuture.completedFuture(
-                new Reply.Done<>(
-                        new GuestStreams(
-                                Source.single(
-                                        ByteString.fromString(
-                                                "{\"done\":true,\"server\":\"alpha\",\"name\":\"%s\"}\n"
-                                                        .formatted(name))),
-                                Flow.of(ByteString.class).to(Sink.ignore()))));
+        var done = Progress.succeeded(Map.of("server", "alpha", "name", name));
+        return CompletableFuture.completedFuture(new Reply.Done<>(Source.single(done)));
     }
 
     @Override
@@ -529,10 +526,10 @@ public final class FakeAdmin
     /** While this is present the node has read no further, whatever the journal stores. */
     public volatile Optional<BackupPlans> backupPlansRead = Optional.empty();
 
-    public CompletionStage<Reply<GuestStreams>> backUp(
+    public CompletionStage<Reply<Source<Progress, ?>>> backUp(
             VmState.Present vm, BackupOrder order, BackupOptions options) {
         backup = Optional.of(order);
-        return open(GuestDoor.PICTURE);
+        return open(GuestDoor.PICTURE).thenApply(opened -> opened.map(ProgressLines::decode));
     }
 
     private static Map<String, String> byName(VmSpec spec) {

@@ -3,6 +3,7 @@ package dev.belay.qemu;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.belay.job.ProgressLines;
 import dev.belay.model.ClusterImage;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.BulkQueue;
@@ -234,7 +235,8 @@ class RealServerImagesTest {
     }
 
     private GuestLine begin(Path file, Admission admission) {
-        return images.add("debian", file.toString(), admission).toCompletableFuture().join();
+        return new ProgressLines(
+                images.add("debian", file.toString(), admission).toCompletableFuture().join());
     }
 
     /** Why it fails, before it begins or later. */

@@ -3,6 +3,8 @@ package dev.belay.qemu;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.belay.job.ProgressJob;
+import dev.belay.job.ProgressLines;
 import dev.belay.model.ClusterImage;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.host.QemuSettings;
@@ -82,7 +84,8 @@ class ServerImagesTest {
     }
 
     private static GuestLine begin(ServerImages images, Path file, Admission admission) {
-        return images.add("debian", file.toString(), admission).toCompletableFuture().join();
+        return new ProgressLines(
+                images.add("debian", file.toString(), admission).toCompletableFuture().join());
     }
 
     /** The last thing that a line tells. When that has come, all files are as they stay. */
@@ -187,10 +190,10 @@ class ServerImagesTest {
 
     /** Whoever asked was told that it failed, as looking at the file took too long. */
     @Test
-    void whatNobodyListensToBecomesNoImage() throws IOException {
+    void whatNobodyListensToBecomesNoImage() throws IOException, InterruptedException {
         var images = roomy();
 
-        new ImageMaking(settings, images, "debian", medium(), this::admit)
+        new ImageMaking(settings, images, "debian", medium(), this::admit, new ProgressJob(() -> {}))
                 .run(_ -> {}, Duration.ofMillis(1));
 
         assertNothingIsLeft();

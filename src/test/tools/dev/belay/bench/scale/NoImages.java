@@ -15,11 +15,6 @@ import java.util.function.Supplier;
 /** The images of a server whose VMs have no disks. */
 final class NoImages implements ImageStore {
     @Override
-    public CompletionStage<GuestLine> add(String name, String file, Admission admission) {
-        return CompletableFuture.failedFuture(refusal());
-    }
-
-    @Override
     public CompletionStage<GuestLine> read(ClusterImage image) {
         return CompletableFuture.failedFuture(refusal());
     }

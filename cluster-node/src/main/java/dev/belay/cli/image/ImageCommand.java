@@ -97,7 +97,7 @@ public final class ImageCommand extends ApiCommand {
                                                     "Check belay image list, and retry if the image is missing."));
             var result =
                     "%s was imported on server %s and will be replicated to the other servers. To check progress: belay image list"
-                            .formatted(done.name(), done.server());
+                            .formatted(done.result().path("name").asText(), done.server());
             session.println(session.json() ? done.text() : result);
         });
     }

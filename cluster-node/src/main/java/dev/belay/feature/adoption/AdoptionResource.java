@@ -21,7 +21,6 @@ import dev.belay.http.RouteTable;
 import dev.belay.input.Fields;
 import dev.belay.job.ProgressJob;
 import dev.belay.model.VmName;
-import dev.belay.server.GuestStreams;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -166,7 +165,7 @@ record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Re
                                 JOBS.release();
                             }
                         });
-        return api.tasks().answer(request, title, vm, GuestStreams.here(progress).listening());
+        return api.tasks().answer(request, title, vm, progress.progress());
     }
 
     private static ProblemException conflict(String cause, String remedy) {

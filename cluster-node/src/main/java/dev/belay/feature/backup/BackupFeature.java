@@ -1,7 +1,6 @@
 package dev.belay.feature.backup;
 
 import dev.belay.cluster.BackupHistory;
-import dev.belay.entity.Reply;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.feature.vm.BackupPins;
@@ -9,11 +8,9 @@ import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
 import dev.belay.http.Tasks;
 import dev.belay.os.PeriodicTask;
-import dev.belay.server.GuestStreams;
 import java.time.Clock;
 import java.util.List;
 import java.util.Optional;
-import org.apache.pekko.NotUsed;
 
 /** Wires up manual and scheduled backups. */
 public final class BackupFeature {
@@ -51,23 +48,14 @@ public final class BackupFeature {
     }
 
     private static Backups tracked(Backups backups, Tasks tasks) {
-        return (vm, order, options) ->
-                backups.start(vm, order, options)
-                        .thenApply(begun -> {
-                            var name = vm.vm().spec().name();
-                            return begun instanceof Reply.Done<GuestStreams>(var lines)
-                                    ? new Reply.Done<>(
-                                            new GuestStreams(
-                                                    tasks.track(
-                                                                    "backUpVm",
-                                                                    "Scheduled backup of " + name,
-                                                                    Optional.of(name),
-                                                                    lines.fromGuest())
-                                                            .mapMaterializedValue(
-                                                                    _ -> NotUsed.getInstance()),
-                                                    lines.toGuest()))
-                                    : begun;
-                        });
+        return (vm, order, options) -> {
+            var name = vm.vm().spec().name();
+            var title = "Scheduled backup of " + name;
+            return backups.start(vm, order, options)
+                    .thenApply(begun ->
+                            begun.map(lines ->
+                                    tasks.track("backUpVm", title, Optional.of(name), lines)));
+        };
     }
 
     public static List<Resource> resources(

@@ -1,10 +1,8 @@
 package dev.belay.feature.backup;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import dev.belay.decision.backup.BackupPlan.BackupTry;
 import dev.belay.entity.Reply;
 import dev.belay.job.Progress;
-import dev.belay.server.GuestStreams;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -17,10 +15,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.stream.javadsl.Framing;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.SinkQueueWithCancel;
-import org.apache.pekko.util.ByteString;
+import org.apache.pekko.stream.javadsl.Source;
 
 /** Listens to one backup until its end, as the command does for a person. Blocks. */
 final class BackupMonitor {
@@ -28,7 +25,6 @@ final class BackupMonitor {
     static final Duration STANDS_STILL = Duration.ofHours(1);
 
     private static final Duration LOOK = Duration.ofSeconds(1);
-    private static final int LONGEST_LINE = 64 * 1024;
 
     /** The journal keeps a remark for ever. */
     private static final int LONGEST_REMARK = 400;
@@ -58,24 +54,21 @@ final class BackupMonitor {
      *
      * @param begins fails by itself if nobody answers
      */
-    Optional<BackupTry> follow(CompletionStage<Reply<GuestStreams>> begins)
+    Optional<BackupTry> follow(CompletionStage<Reply<Source<Progress, ?>>> begins)
             throws InterruptedException {
         try {
             return switch (begins.toCompletableFuture().get()) {
-                case Reply.Refused<GuestStreams>(_, var why) -> failed(why);
-                case Reply.Done<GuestStreams>(var news) -> listen(news);
+                case Reply.Refused<Source<Progress, ?>>(_, var why) -> failed(why);
+                case Reply.Done<Source<Progress, ?>>(var news) -> listen(news);
             };
-        } catch (ExecutionException | JsonProcessingException e) {
+        } catch (ExecutionException e) {
             return failed("The server running the backup stopped responding");
         }
     }
 
-    private Optional<BackupTry> listen(GuestStreams news)
-            throws InterruptedException, ExecutionException, JsonProcessingException {
-        var lines =
-                news.listening()
-                        .via(Framing.delimiter(ByteString.fromString("\n"), LONGEST_LINE))
-                        .runWith(Sink.queue(), system);
+    private Optional<BackupTry> listen(Source<Progress, ?> news)
+            throws InterruptedException, ExecutionException {
+        var lines = news.runWith(Sink.queue(), system);
         try {
             return read(lines);
         } finally {
@@ -83,8 +76,8 @@ final class BackupMonitor {
         }
     }
 
-    private Optional<BackupTry> read(SinkQueueWithCancel<ByteString> lines)
-            throws InterruptedException, ExecutionException, JsonProcessingException {
+    private Optional<BackupTry> read(SinkQueueWithCancel<Progress> lines)
+            throws InterruptedException, ExecutionException {
         var next = lines.pull().toCompletableFuture();
         while (isWanted.getAsBoolean()) {
             try {
@@ -92,7 +85,7 @@ final class BackupMonitor {
                 var end =
                         line.isEmpty()
                                 ? failed("Lost the connection to the server running the backup")
-                                : heard(Progress.parse(line.get().utf8String()));
+                                : heard(line.get());
                 if (end.isPresent()) {
                     return end;
                 }

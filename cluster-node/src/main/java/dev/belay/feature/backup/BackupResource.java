@@ -12,9 +12,9 @@ import dev.belay.http.Query;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.http.Tasks;
+import dev.belay.job.Progress;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.VmName;
-import dev.belay.server.GuestStreams;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.Set;
@@ -22,6 +22,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
+import org.apache.pekko.stream.javadsl.Source;
 
 /** {@code /vms/{name}/backup}: begins a backup, and tells how far it is. */
 final class BackupResource implements Resource {
@@ -69,11 +70,11 @@ final class BackupResource implements Resource {
         var vm = VmResource.name(name);
         return start(vm, to, keep, options)
                 .thenApply(lines ->
-                        tasks.answer(request, "Back up " + vm, Optional.of(vm), lines.listening()));
+                        tasks.answer(request, "Back up " + vm, Optional.of(vm), lines));
     }
 
     /** Completes when the backup's point in time is fixed. */
-    CompletionStage<GuestStreams> start(VmName vm, String to, int keep, BackupOptions options) {
+    CompletionStage<Source<Progress, ?>> start(VmName vm, String to, int keep, BackupOptions options) {
         return vms.apply(vm)
                 .thenCompose(there ->
                         carrier.within(

@@ -1,6 +1,5 @@
 package dev.belay.feature.backup;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.ServerQueries;
@@ -17,14 +16,13 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
 import dev.belay.feature.vm.DiskHold;
 import dev.belay.feature.vm.VmQueries;
-import dev.belay.http.Json;
 import dev.belay.job.Progress;
+import dev.belay.job.ProgressLines;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.GuestSystem;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
-import dev.belay.server.GuestStreams;
 import dev.belay.server.ServerDesk;
 import dev.belay.server.ServerNode;
 import java.util.LinkedHashMap;
@@ -37,7 +35,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.util.ByteString;
+import org.apache.pekko.stream.javadsl.Source;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -55,7 +53,7 @@ record BackupStarter(
     private static final int JOBS_SINCE = 3;
 
     @Override
-    public CompletionStage<Reply<GuestStreams>> start(
+    public CompletionStage<Reply<Source<Progress, ?>>> start(
             VmState.Present vm, BackupOrder order, BackupOptions options) {
         var spec = vm.vm().spec();
         boolean isStopped = vm instanceof VmState.Stopped;
@@ -98,12 +96,12 @@ record BackupStarter(
                 : begun;
     }
 
-    private CompletionStage<Reply<GuestStreams>> first(List<BackupJob> jobs) {
+    private CompletionStage<Reply<Source<Progress, ?>>> first(List<BackupJob> jobs) {
         return first(jobs, new LinkedHashMap<>());
     }
 
     /** Tries the copies in turn; {@code refusals} collects the servers for each reason. */
-    private CompletionStage<Reply<GuestStreams>> first(
+    private CompletionStage<Reply<Source<Progress, ?>>> first(
             List<BackupJob> jobs, Map<String, String> refusals) {
         if (jobs.isEmpty()) {
             return CompletableFuture.completedFuture(
@@ -125,13 +123,13 @@ record BackupStarter(
                                 "the request timed out; check that the server is up and the backup storage is responding"))
                 .thenCompose(answer ->
                         switch (answer) {
-                            case Reply.Done<GuestStreams>(var steps) ->
+                            case Reply.Done<Source<Progress, ?>>(var steps) ->
                                     CompletableFuture.completedFuture(
                                             job.history().isPresent()
                                                     ? new Reply.Done<>(
                                                             recorded(job.disks().vm(), steps))
                                                     : answer);
-                            case Reply.Refused<GuestStreams>(_, var why) -> {
+                            case Reply.Refused<Source<Progress, ?>>(_, var why) -> {
                                 refusals.merge(
                                         why,
                                         job.disks().server().value(),
@@ -141,7 +139,7 @@ record BackupStarter(
                         });
     }
 
-    private CompletionStage<Reply<GuestStreams>> hold(BackupJob job, Reply<GuestStreams> answer) {
+    private CompletionStage<Reply<Source<Progress, ?>>> hold(BackupJob job, Reply<Source<Progress, ?>> answer) {
         boolean isSnapshot = job.history().flatMap(known -> known.options().snapshot()).isPresent();
         return job.disks() instanceof BackupJob.InUse(var copy)
                 ? new DiskHold(reader, entities)
@@ -152,10 +150,11 @@ record BackupStarter(
                 : CompletableFuture.completedFuture(answer);
     }
 
-    private CompletionStage<Reply<GuestStreams>> send(BackupJob job) {
+    private CompletionStage<Reply<Source<Progress, ?>>> send(BackupJob job) {
         var server = job.disks().server();
         return servers.reachable().contains(server)
                 ? servers.open(server, replyTo -> request(job, replyTo))
+                        .thenApply(opened -> opened.map(ProgressLines::decode))
                 : CompletableFuture.completedFuture(
                         Reply.conflict("the server is unreachable; bring it back online"));
     }
@@ -172,45 +171,33 @@ record BackupStarter(
         return new ServerDesk.StartBackup(job, replyTo);
     }
 
-    /**
-     * Holds the last line back until the journal has the backup. Each element of the stream is one
-     * line.
-     */
-    private GuestStreams recorded(VmName vm, GuestStreams steps) {
-        return new GuestStreams(
-                steps.fromGuest().mapAsync(1, line -> record(vm, line)), steps.toGuest());
+    /** Holds the last line back until the journal has the backup. */
+    private Source<Progress, ?> recorded(VmName vm, Source<Progress, ?> steps) {
+        return steps.mapAsync(1, step -> record(vm, step)).mapConcat(updates -> updates);
     }
 
-    private CompletionStage<ByteString> record(VmName vm, ByteString line)
-            throws JsonProcessingException {
-        var step = Progress.parse(line.utf8String());
+    private CompletionStage<List<Progress>> record(VmName vm, Progress step) {
         if (!step.done()) {
-            return CompletableFuture.completedFuture(line);
+            return CompletableFuture.completedFuture(List.of(step));
         }
         var backup =
                 new StoredBackup(
                         new ServerName(step.server()),
                         step.folder(),
-                        step.mountPoint(),
-                        step.fileSystem(),
+                        step.result().path("mountPoint").asText(),
+                        step.result().path("fileSystem").asText(),
                         step.removed());
         return entities.request(
                         Singletons.BACKUPS,
                         new BackupPlanInput.RecordBackup(vm, backup),
                         Optional.empty())
                 .handle((_, failure) ->
-                        failure == null ? line : unrecorded(backup, failure).concat(line));
+                        failure == null ? List.of(step) : List.of(unrecorded(backup, failure), step));
     }
 
-    private static ByteString unrecorded(StoredBackup backup, Throwable failure) {
+    private static Progress unrecorded(StoredBackup backup, Throwable failure) {
         LOG.warn("backup {} may not be recorded in the cluster log", backup.folder(), failure);
-        return ByteString.fromString(
-                Json.text(
-                                Map.of(
-                                        "done",
-                                        false,
-                                        "warning",
-                                        "the backup is complete, but the cluster may not have recorded it, so the next backup may not detect a missing mount"))
-                        + "\n");
+        return Progress.ofWarning(
+                "the backup is complete, but the cluster may not have recorded it, so the next backup may not detect a missing mount");
     }
 }

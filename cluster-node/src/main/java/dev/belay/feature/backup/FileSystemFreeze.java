@@ -2,11 +2,10 @@ package dev.belay.feature.backup;
 
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
-import dev.belay.http.Json;
+import dev.belay.job.Progress;
 import dev.belay.replica.GuestDoor;
 import dev.belay.server.GuestStreams;
 import java.time.Duration;
-import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
@@ -18,7 +17,6 @@ import org.apache.pekko.stream.UniqueKillSwitch;
 import org.apache.pekko.stream.javadsl.Keep;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
-import org.apache.pekko.util.ByteString;
 
 /**
  * Freezes a guest's file systems while a backup takes its moment, so that nothing in them has to be
@@ -46,10 +44,10 @@ record FileSystemFreeze(
     /**
      * @param backup returns when its moment is taken
      */
-    CompletionStage<Reply<GuestStreams>> around(
+    CompletionStage<Reply<Source<Progress, ?>>> around(
             VmState.Present vm,
             boolean isScheduled,
-            Supplier<CompletionStage<Reply<GuestStreams>>> backup) {
+            Supplier<CompletionStage<Reply<Source<Progress, ?>>>> backup) {
         var needed = vm.vm().spec().system().freezeTimeout();
         var timeout = isScheduled || needed.compareTo(ON_REQUEST) < 0 ? needed : ON_REQUEST;
         if (!vm.vm().spec().guestAgent()) {
@@ -72,8 +70,8 @@ record FileSystemFreeze(
     }
 
     /** The guest's server thaws them as soon as nobody listens any more, and after some seconds. */
-    private CompletionStage<Reply<GuestStreams>> during(
-            GuestStreams files, Supplier<CompletionStage<Reply<GuestStreams>>> backup) {
+    private CompletionStage<Reply<Source<Progress, ?>>> during(
+            GuestStreams files, Supplier<CompletionStage<Reply<Source<Progress, ?>>>> backup) {
         var both =
                 files.listening()
                         .viaMat(KillSwitches.single(), Keep.right())
@@ -88,12 +86,12 @@ record FileSystemFreeze(
                 .whenComplete((_, _) -> held.end().shutdown());
     }
 
-    private static CompletionStage<Reply<GuestStreams>> warned(
-            CompletionStage<Reply<GuestStreams>> begins, String why) {
+    private static CompletionStage<Reply<Source<Progress, ?>>> warned(
+            CompletionStage<Reply<Source<Progress, ?>>> begins, String why) {
         return begins.thenApply(begun -> warned(begun, why));
     }
 
-    private static Reply<GuestStreams> warned(Reply<GuestStreams> begun, String why) {
+    private static Reply<Source<Progress, ?>> warned(Reply<Source<Progress, ?>> begun, String why) {
         return withWarning(
                 begun,
                 "the guest's file systems were not frozen, so the backup is only crash-consistent: "
@@ -101,14 +99,7 @@ record FileSystemFreeze(
     }
 
     /** Puts a warning before the backup's other lines. */
-    static Reply<GuestStreams> withWarning(Reply<GuestStreams> begun, String warning) {
-        if (!(begun instanceof Reply.Done<GuestStreams>(var news))) {
-            return begun;
-        }
-
-        var line =
-                ByteString.fromString(Json.text(Map.of("done", false, "warning", warning)) + "\n");
-        return new Reply.Done<>(
-                new GuestStreams(Source.single(line).concat(news.fromGuest()), news.toGuest()));
+    static Reply<Source<Progress, ?>> withWarning(Reply<Source<Progress, ?>> begun, String warning) {
+        return begun.map(news -> Source.single(Progress.ofWarning(warning)).concat(news));
     }
 }

@@ -1,6 +1,5 @@
 package dev.belay.feature.backup;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.cluster.BackupHistory;
@@ -13,7 +12,6 @@ import dev.belay.http.Answers;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.Carrier;
-import dev.belay.http.Json;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
@@ -21,26 +19,24 @@ import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.http.Tasks;
 import dev.belay.job.Progress;
+import dev.belay.job.ProgressLines;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.server.ServerDesk;
-import java.io.UncheckedIOException;
 import java.time.Instant;
-import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
-import org.apache.pekko.util.ByteString;
 
 /** Reverts, clones and restores VMs from their snapshots and backups. */
 record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory history)
         implements Resource {
     /** What is done with a backup once a server has verified it. */
     private interface Commit {
-        CompletionStage<Source<ByteString, ?>> run(ObjectNode specification, long restoredBytes);
+        CompletionStage<Source<Progress, ?>> run(ObjectNode specification, long restoredBytes);
     }
 
     @Override
@@ -120,7 +116,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
                         restorer(request).requireIdle(vm).thenCompose(_ -> commit.run(spec, bytes));
     }
 
-    private CompletionStage<Source<ByteString, ?>> useNewSnapshot(
+    private CompletionStage<Source<Progress, ?>> useNewSnapshot(
             BackupOwner owner, VmName copy, Commit commit) {
         return snapshots
                 .take(owner, "clone-%s-%d".formatted(copy, Instant.now().getEpochSecond()))
@@ -168,7 +164,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
         };
     }
 
-    private CompletionStage<Source<ByteString, ?>> use(
+    private CompletionStage<Source<Progress, ?>> use(
             BackupOwner owner, String name, Commit commit) {
         return snapshots
                 .catalog()
@@ -189,7 +185,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
                 });
     }
 
-    private CompletionStage<Source<ByteString, ?>> use(
+    private CompletionStage<Source<Progress, ?>> use(
             ServerName server, String folder, Commit commit) {
         return new BackupPins(api)
                 .during(
@@ -200,23 +196,18 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
                                                 Tasks.then(lines, last -> run(commit, last))));
     }
 
-    private CompletionStage<Source<ByteString, ?>> verify(ServerName server, String folder) {
+    private CompletionStage<Source<Progress, ?>> verify(ServerName server, String folder) {
         return api.servers()
                 .open(server, replyTo -> new ServerDesk.VerifyBackup(folder, replyTo))
                 .thenApply(opened ->
-                        Carrier.done(opened, Carrier.conflict(VmResource.UNCHANGED, "Try again."))
-                                .listening());
+                        Carrier.done(opened, Carrier.conflict(VmResource.UNCHANGED, "Try again.")))
+                .thenApply(ProgressLines::decode);
     }
 
-    private static CompletionStage<Source<ByteString, ?>> run(Commit commit, Progress verified) {
-        try {
-            var fields = Json.MAPPER.readTree(verified.text());
-            return commit.run(
-                    fields.withObjectProperty("specification"),
-                    fields.path("restoredBytes").asLong());
-        } catch (JsonProcessingException e) {
-            throw new UncheckedIOException(e);
-        }
+    private static CompletionStage<Source<Progress, ?>> run(Commit commit, Progress verified) {
+        var fields = verified.result();
+        return commit.run(
+                fields.withObjectProperty("specification"), fields.path("restoredBytes").asLong());
     }
 
     private VmRestorer restorer(HttpRequest request) {
@@ -227,14 +218,12 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
             HttpRequest request,
             String title,
             VmName vm,
-            CompletionStage<Source<ByteString, ?>> started) {
+            CompletionStage<Source<Progress, ?>> started) {
         return started.thenApply(
                 lines -> api.tasks().answer(request, title, Optional.of(vm), lines));
     }
 
-    private static Source<ByteString, ?> done(VmName vm, Optional<String> warning) {
-        var line = new HashMap<String, Object>(Map.of("done", true, "name", vm.value()));
-        warning.ifPresent(text -> line.put("warning", text));
-        return Source.single(Tasks.line(line));
+    private static Source<Progress, ?> done(VmName vm, Optional<String> warning) {
+        return Source.single(Progress.succeeded(Map.of("name", vm.value())).withWarning(warning));
     }
 }

@@ -1,6 +1,5 @@
 package dev.belay.feature.backup;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.BackupOwner;
@@ -27,7 +26,6 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Source;
-import org.apache.pekko.util.ByteString;
 
 /** Records in the cluster log how the snapshots that this node takes begin and end. Thread-safe. */
 public final class SnapshotRecorder {
@@ -51,10 +49,10 @@ public final class SnapshotRecorder {
     }
 
     /** Reserves the name, starts the snapshot, and records how its progress stream ends. */
-    CompletionStage<Source<ByteString, ?>> take(
+    CompletionStage<Source<Progress, ?>> take(
             BackupOwner owner,
             String name,
-            Supplier<CompletionStage<Source<ByteString, ?>>> start) {
+            Supplier<CompletionStage<Source<Progress, ?>>> start) {
         if (reader.version() < SnapshotRecord.SINCE) {
             return start.get();
         }
@@ -78,8 +76,8 @@ public final class SnapshotRecorder {
                 .thenApply(lines -> follow(vm, attempt, lines));
     }
 
-    private Source<ByteString, ?> follow(
-            VmName vm, SnapshotRecord attempt, Source<ByteString, ?> lines) {
+    private Source<Progress, ?> follow(
+            VmName vm, SnapshotRecord attempt, Source<Progress, ?> lines) {
         return lines.mapAsync(1, line -> observe(vm, attempt, line).thenApply(_ -> line))
                 .watchTermination((_, over) ->
                         over.handle((_, failure) ->
@@ -89,9 +87,7 @@ public final class SnapshotRecorder {
                                 .thenCompose(cause -> end(vm, attempt.failedWith(cause))));
     }
 
-    private CompletionStage<?> observe(VmName vm, SnapshotRecord attempt, ByteString line)
-            throws JsonProcessingException {
-        var step = Progress.parse(line.utf8String());
+    private CompletionStage<?> observe(VmName vm, SnapshotRecord attempt, Progress step) {
         if (step.done()) {
             return end(vm, attempt.savedIn(new ServerName(step.server()), step.folder()));
         }

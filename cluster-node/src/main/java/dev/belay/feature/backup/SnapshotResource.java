@@ -15,10 +15,10 @@ import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
+import dev.belay.job.Progress;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.VmName;
 import dev.belay.os.Waiting;
-import dev.belay.server.GuestStreams;
 import dev.belay.server.ServerDesk;
 import java.time.Duration;
 import java.time.Instant;
@@ -32,7 +32,6 @@ import java.util.regex.Pattern;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
-import org.apache.pekko.util.ByteString;
 
 /** Takes snapshots, which are named backups, and lists and removes both. */
 record SnapshotResource(
@@ -134,7 +133,7 @@ record SnapshotResource(
                                         lines));
     }
 
-    CompletionStage<Source<ByteString, ?>> take(BackupOwner owner, String label) {
+    CompletionStage<Source<Progress, ?>> take(BackupOwner owner, String label) {
         var vm = owner.vm();
         if (!NAME.matcher(label).matches()) {
             throw new ProblemException(
@@ -175,8 +174,7 @@ record SnapshotResource(
                             owner,
                             label,
                             () ->
-                                    backups.start(vm, to, 0, BackupOptions.ofSnapshot(label))
-                                            .thenApply(GuestStreams::listening));
+                                    backups.start(vm, to, 0, BackupOptions.ofSnapshot(label)));
                 });
     }
 

@@ -6,33 +6,34 @@ import dev.belay.decision.image.ImageInput;
 import dev.belay.decision.image.Images;
 import dev.belay.entity.Reply;
 import dev.belay.feature.NodeContext;
+import dev.belay.job.ImageJobs;
+import dev.belay.job.Progress;
 import dev.belay.model.ClusterImage;
 import dev.belay.os.Failures;
 import dev.belay.replica.HypervisorException;
-import dev.belay.server.GuestStreams;
+import dev.belay.replica.ServerLook;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import org.apache.pekko.stream.javadsl.Source;
 
 /** Copies a file into this server's image store, then records the image in the cluster log. */
 record ImageImport(NodeContext node) implements ImageResource.Importer {
     @Override
-    public CompletionStage<Reply<GuestStreams>> add(String name, String file, Asked by) {
+    public CompletionStage<Reply<Source<Progress, ?>>> add(String name, String file, Asked by) {
         var refusal = node.reader().versionRefusal(ImageFeature.SINCE);
-        if (refusal.isPresent() || node.hypervisor().isEmpty()) {
+        var images = node.hypervisor().map(ServerLook::images).orElse(null);
+        if (refusal.isPresent() || !(images instanceof ImageJobs jobs)) {
             return CompletableFuture.completedFuture(
                     Reply.conflict(
                             refusal.orElse(
                                     "%s is a witness and does not store images. Send the request to a server that has the file"
                                             .formatted(node.settings().self().name()))));
         }
-        return node.hypervisor()
-                .get()
-                .images()
-                .add(name, file, image -> record(image, by))
-                .<Reply<GuestStreams>>thenApply(line -> new Reply.Done<>(GuestStreams.here(line)))
+        return jobs.add(name, file, image -> record(image, by))
+                .<Reply<Source<Progress, ?>>>thenApply(job -> new Reply.Done<>(job.progress()))
                 .exceptionallyCompose(thrown ->
                         Failures.unwrap(thrown) instanceof HypervisorException why
                                 ? CompletableFuture.completedFuture(

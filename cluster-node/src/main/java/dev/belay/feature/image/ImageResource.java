@@ -19,10 +19,10 @@ import dev.belay.http.Query;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.http.Tasks;
+import dev.belay.job.Progress;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.server.GuestStreams;
 import dev.belay.server.ServerDesk;
 import dev.belay.tls.Trust;
 import java.net.InetAddress;
@@ -37,7 +37,6 @@ import java.util.stream.Collectors;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
-import org.apache.pekko.util.ByteString;
 
 /** {@code /images}: what disks begin as and CD drives have, the same on all servers. */
 public record ImageResource(ApiContext api, Importer importer, Optional<ImageTransfer> transfers)
@@ -48,7 +47,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     /** Makes a cluster image from a file on this server. */
     public interface Importer {
         /** The stream reports progress; closing it cancels the import. */
-        CompletionStage<Reply<GuestStreams>> add(String name, String file, Asked by);
+        CompletionStage<Reply<Source<Progress, ?>>> add(String name, String file, Asked by);
     }
 
     /**
@@ -144,7 +143,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                         "Parameter 'from' must be the absolute path of a file on the server that receives the request. Nothing was changed.",
                                         "For example: ?from=/srv/debian.qcow2"));
         var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
-        CompletionStage<Source<ByteString, ?>> progress =
+        CompletionStage<Source<Progress, ?>> progress =
                 expected.sha256().isPresent()
                         ? refuseName(name)
                                 .thenApply(_ ->

@@ -8,8 +8,8 @@ import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
 import dev.belay.http.Tasks;
+import dev.belay.job.Progress;
 import dev.belay.job.ProgressJob;
-import dev.belay.server.GuestStreams;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -23,7 +23,6 @@ import org.apache.pekko.http.scaladsl.model.EntityStreamException;
 import org.apache.pekko.stream.StreamTcpException;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.stream.javadsl.StreamConverters;
-import org.apache.pekko.util.ByteString;
 
 /** Adds images whose files must first be received or verified. */
 record RemoteImages(
@@ -31,7 +30,7 @@ record RemoteImages(
         Optional<ImageTransfer> transfers,
         ExpectedChecksum expected) {
     /** Returns the progress of downloading and adding an image. Nothing begins until it is read. */
-    Source<ByteString, ?> download(
+    Source<Progress, ?> download(
             String name, ImageDownload download, URI url, boolean allowLocal, Asked by) {
         var transfer = transfer();
         var file = transfer.reserve(name);
@@ -54,7 +53,7 @@ record RemoteImages(
     }
 
     /** Returns the progress of verifying and adding a file that is already on this server. */
-    Source<ByteString, ?> verify(String name, String path, Asked by) {
+    Source<Progress, ?> verify(String name, String path, Asked by) {
         var slot = transfer().reserve(name);
         var verifying =
                 step(
@@ -78,7 +77,7 @@ record RemoteImages(
                 slot);
     }
 
-    private static Source<ByteString, ?> step(String action, ProgressJob.Work work) {
+    private static Source<Progress, ?> step(String action, ProgressJob.Work work) {
         var job =
                 new ProgressJob(
                         action,
@@ -97,13 +96,13 @@ record RemoteImages(
                                                 .formatted(action, why),
                                         e);
                             }
-                            progress.tell(Map.of("done", true));
+                            progress.tell(Progress.succeeded(Map.of()));
                         });
-        return GuestStreams.here(job).listening();
+        return job.progress();
     }
 
     /** Completes when the body is stored, with the progress of adding it. */
-    CompletionStage<Source<ByteString, ?>> upload(String name, HttpRequest request, Asked by) {
+    CompletionStage<Source<Progress, ?>> upload(String name, HttpRequest request, Asked by) {
         var transfer = transfer();
         var file = transfer.reserve(name);
         var entity = request.entity().withoutSizeLimit();
@@ -139,20 +138,19 @@ record RemoteImages(
                 .thenApply(lines -> releasing(lines, file));
     }
 
-    private CompletionStage<Source<ByteString, ?>> add(String name, Path file, Asked by) {
+    private CompletionStage<Source<Progress, ?>> add(String name, Path file, Asked by) {
         return importer.add(name, file.toString(), by)
                 .thenApply(begun -> withoutPath(begun, file))
                 .thenApply(RemoteImages::progress);
     }
 
-    static Source<ByteString, ?> progress(Reply<GuestStreams> begun) {
+    static Source<Progress, ?> progress(Reply<Source<Progress, ?>> begun) {
         return Carrier.done(
                         begun,
-                        Carrier.conflict(" Nothing was changed.", "Fix the problem and try again."))
-                .listening();
+                        Carrier.conflict(" Nothing was changed.", "Fix the problem and try again."));
     }
 
-    private Source<ByteString, ?> releasing(Source<ByteString, ?> lines, Path file) {
+    private Source<Progress, ?> releasing(Source<Progress, ?> lines, Path file) {
         return lines.watchTermination((_, over) ->
                 over.whenCompleteAsync(
                         (_, _) -> transfer().release(file), Thread::startVirtualThread));
@@ -167,8 +165,8 @@ record RemoteImages(
     }
 
     /** The temporary file is gone when the user reads a refusal, so no command can repair it. */
-    private static Reply<GuestStreams> withoutPath(Reply<GuestStreams> reply, Path file) {
-        return reply instanceof Reply.Refused<GuestStreams>(_, var why)
+    private static Reply<Source<Progress, ?>> withoutPath(Reply<Source<Progress, ?>> reply, Path file) {
+        return reply instanceof Reply.Refused<Source<Progress, ?>>(_, var why)
                 ? Reply.conflict(
                         why.replaceFirst(
                                         " On this server, run: .*",

@@ -8,10 +8,10 @@ import dev.belay.foreign.disk.Staging;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.input.Fields;
-import dev.belay.job.StepNews;
+import dev.belay.job.Progress;
+import dev.belay.job.ProgressJob;
 import dev.belay.os.Directories;
 import dev.belay.os.Failures;
-import dev.belay.replica.GuestLine;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,17 +20,15 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Copies the disks of one import and creates its VMs, reporting progress as JSON lines. Closing it
- * cancels the import, unless the VMs are already being created.
+ * Copies the disks of one import and creates its VMs. Closing its job cancels the import, unless
+ * the VMs are already being created.
  */
-final class ImportJob implements GuestLine {
+final class ImportJob {
     private static final Logger log = LoggerFactory.getLogger(ImportJob.class);
 
     /** A client that is not reading by then was told that its request timed out. */
@@ -41,8 +39,7 @@ final class ImportJob implements GuestLine {
     private final VmCreator creator;
     private final Path directory;
     private final Monitor monitor;
-    private final StepNews news = new StepNews();
-    private final CountDownLatch hasClient = new CountDownLatch(1);
+    private final ProgressJob job = new ProgressJob(this::cancel);
 
     /** How many VMs the cluster has been asked to create. */
     private int requested;
@@ -55,33 +52,30 @@ final class ImportJob implements GuestLine {
         this.monitor = staging.monitor(directory);
     }
 
-    static ImportJob start(CompletableFuture<ImportPlan> plan, Staging staging, VmCreator creator) {
-        var job = new ImportJob(plan, staging, creator);
-        Thread.ofPlatform().daemon().name("import").start(job::run);
-        return job;
+    static ProgressJob start(
+            CompletableFuture<ImportPlan> plan, Staging staging, VmCreator creator) {
+        var work = new ImportJob(plan, staging, creator);
+        return work.job.start("import", _ -> work.run());
     }
 
-    private void run() {
+    private void run() throws InterruptedException {
         try {
-            if (!hasClient.await(CLIENT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
-                close();
+            if (!job.awaitReader(CLIENT_TIMEOUT)) {
+                job.close();
             }
             if (!pending.isDone()) {
-                news.waitingFor("the source to be read and checked");
+                job.news().waitingFor("the source to be read and checked");
             }
             var plan = pending.join();
             monitor.check();
             Files.createDirectories(directory);
             Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
-            staging.copy(plan, directory, monitor, news);
+            staging.copy(plan, directory, monitor, job.news());
             create(plan);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
         } catch (IOException | RuntimeException e) {
             failed(Failures.unwrap(e));
         } finally {
             staging.release(directory);
-            news.end();
         }
     }
 
@@ -102,7 +96,7 @@ final class ImportJob implements GuestLine {
                             Stream.concat(plan.warnings(vm).stream(), warnings.get(k).stream())
                                     .toList()));
         }
-        news.tell(Map.of("done", true, "server", staging.server().value(), "vms", vms));
+        job.tell(Progress.succeeded(Map.of("server", staging.server().value(), "vms", vms)));
     }
 
     private void failed(Throwable why) {
@@ -119,7 +113,7 @@ final class ImportJob implements GuestLine {
         } catch (IOException e) {
             log.warn("Could not remove {}; will retry", directory, e);
         }
-        news.failed(
+        var message =
                 switch (why) {
                     case ImportException e ->
                             e.getMessage() + " Nothing was changed. " + e.remedy();
@@ -133,26 +127,13 @@ final class ImportJob implements GuestLine {
                                                 ? "The VM may have been created; check belay vm list."
                                                 : "Nothing was changed. Check the storage and the node's log.");
                     }
-                });
+                };
+        job.tell(Progress.failed(message));
     }
 
-    @Override
-    public byte[] read() throws IOException {
-        hasClient.countDown();
-        return news.next();
-    }
-
-    @Override
-    public void write(byte[] bytes) {
-        throw new UnsupportedOperationException("An import's progress is read-only.");
-    }
-
-    @Override
-    public void close() {
+    private void cancel() {
         var canceled = new ImportException("The import was canceled.", "Start it again.");
         monitor.abort(canceled);
         pending.completeExceptionally(canceled);
-        hasClient.countDown();
-        news.end();
     }
 }

@@ -18,7 +18,6 @@ import dev.belay.input.Fields;
 import dev.belay.model.Placement;
 import dev.belay.model.ServerName;
 import dev.belay.os.Failures;
-import dev.belay.server.GuestStreams;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.InvalidPathException;
@@ -87,9 +86,9 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
         var title = "Import " + Fields.shown(String.valueOf(wish.path().getFileName()));
         // If the checks take long, the job waits for them, and reports a refusal in its stream.
         return awaitBriefly(checked)
-                .thenApply(_ -> GuestStreams.here(ImportJob.start(checked, files, creator)))
+                .thenApply(_ -> ImportJob.start(checked, files, creator))
                 .thenApply(job ->
-                        api.tasks().answer(request, title, Optional.empty(), job.listening()));
+                        api.tasks().answer(request, title, Optional.empty(), job.progress()));
     }
 
     /** Completes like the plan, or normally when the HTTP response cannot wait any longer. */

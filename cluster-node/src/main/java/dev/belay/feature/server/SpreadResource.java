@@ -13,10 +13,10 @@ import dev.belay.http.Query;
 import dev.belay.http.RequestBody;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
+import dev.belay.job.Progress;
 import dev.belay.job.ProgressJob;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.server.GuestStreams;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -95,7 +95,7 @@ record SpreadResource(ApiContext api) implements Resource {
                                 progress.percent(100 * k / steps.size());
                                 move(steps.get(k), caller);
                             }
-                            progress.tell(Map.of("done", true));
+                            progress.tell(Progress.succeeded(Map.of()));
                         });
         return CompletableFuture.completedFuture(
                 api.tasks()
@@ -103,7 +103,7 @@ record SpreadResource(ApiContext api) implements Resource {
                                 request,
                                 "Spread VMs",
                                 Optional.empty(),
-                                GuestStreams.here(job).listening()));
+                                job.progress()));
     }
 
     /** Returns when the VM is protected on its new server. */

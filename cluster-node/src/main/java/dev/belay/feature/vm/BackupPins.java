@@ -9,6 +9,7 @@ import dev.belay.http.ApiContext;
 import dev.belay.http.Carrier;
 import dev.belay.http.Faults;
 import dev.belay.http.ProblemException;
+import dev.belay.job.Progress;
 import dev.belay.model.VmSpec;
 import dev.belay.os.PeriodicTask;
 import dev.belay.os.Waiting;
@@ -19,7 +20,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import org.apache.pekko.stream.javadsl.Source;
-import org.apache.pekko.util.ByteString;
 
 /** Protects backups from removal until a VM in the cluster log refers to them (safety.md 33). */
 public record BackupPins(ClusterReader reader, EntityRequests entities, Carrier carrier) {
@@ -76,8 +76,8 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, Carrier 
     }
 
     /** Pins a backup before an operation starts, and until its progress stream ends. */
-    public CompletionStage<Source<ByteString, ?>> during(
-            String folder, Supplier<CompletionStage<Source<ByteString, ?>>> start) {
+    public CompletionStage<Source<Progress, ?>> during(
+            String folder, Supplier<CompletionStage<Source<Progress, ?>>> start) {
         var id = UUID.randomUUID().toString();
         return pin(id, folder)
                 .thenCompose(_ -> start.get())

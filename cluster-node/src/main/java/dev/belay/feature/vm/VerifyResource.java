@@ -13,9 +13,10 @@ import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
+import dev.belay.job.Progress;
+import dev.belay.job.ProgressLines;
 import dev.belay.model.RunRight;
 import dev.belay.os.Failures;
-import dev.belay.server.GuestStreams;
 import dev.belay.server.ServerDesk;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -23,6 +24,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
+import org.apache.pekko.stream.javadsl.Source;
 
 /** {@code /vms/{name}/verify}: compares a running VM's disk copies, and streams the progress. */
 record VerifyResource(ApiContext api) implements Resource {
@@ -51,10 +53,10 @@ record VerifyResource(ApiContext api) implements Resource {
                                                 "verifyVm",
                                                 "Verify " + vm,
                                                 Optional.of(vm),
-                                                lines.listening())));
+                                                lines)));
     }
 
-    private CompletionStage<Reply<GuestStreams>> begin(VmState.Present vm, boolean repair) {
+    private CompletionStage<Reply<Source<Progress, ?>>> begin(VmState.Present vm, boolean repair) {
         var refusal =
                 api.reader()
                         .versionRefusal(SINCE)
@@ -67,7 +69,7 @@ record VerifyResource(ApiContext api) implements Resource {
         var hold = new DiskHold(api.reader(), api.entities());
         return open(Rights.secondary(vm).orElseThrow(), repair)
                 .thenCompose(prepared ->
-                        prepared instanceof Reply.Done<GuestStreams>(var peer)
+                        prepared instanceof Reply.Done<Source<Progress, ?>>(var peer)
                                 ? open(primary, repair)
                                         .thenCompose(begun ->
                                                 hold.after(
@@ -77,21 +79,19 @@ record VerifyResource(ApiContext api) implements Resource {
     }
 
     /** The peer's stream is empty, but stays open until somebody reads it. */
-    private static Reply<GuestStreams> joined(GuestStreams peer, Reply<GuestStreams> begun) {
-        return begun instanceof Reply.Done<GuestStreams>(var lines)
-                ? new Reply.Done<>(
-                        new GuestStreams(
-                                lines.fromGuest().merge(peer.listening()), lines.toGuest()))
-                : begun;
+    private static Reply<Source<Progress, ?>> joined(
+            Source<Progress, ?> peer, Reply<Source<Progress, ?>> begun) {
+        return begun.map(lines -> lines.merge(peer));
     }
 
-    private CompletionStage<Reply<GuestStreams>> open(RunRight replica, boolean repair) {
+    private CompletionStage<Reply<Source<Progress, ?>>> open(RunRight replica, boolean repair) {
         var opened =
                 api.servers()
                         .open(
                                 replica.server(),
                                 replyTo -> new ServerDesk.VerifyDisks(replica, repair, replyTo));
-        return namingTheServer(replica, api.carrier().within(opened));
+        return namingTheServer(replica, api.carrier().within(opened))
+                .thenApply(reply -> reply.map(ProgressLines::decode));
     }
 
     /** The usual message for a timeout would point to the quorum. */

@@ -5,6 +5,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.foreign.disk.Staging;
 import dev.belay.http.ApiContext;
 import dev.belay.http.ProblemException;
+import dev.belay.job.Progress;
 import dev.belay.job.ProgressJob;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -43,8 +44,8 @@ public record Job(
 
     public void run(Work work) throws IOException {
         try {
-            progress.tell(
-                    Map.of("done", true, "server", server().value(), "message", work.run(this)));
+            var result = Map.of("server", server().value(), "message", work.run(this));
+            progress.tell(Progress.succeeded(result));
         } catch (ProblemException e) {
             throw new IOException(e.problem().detail() + " " + e.problem().hint(), e);
         } catch (HypervisorException e) {
@@ -68,7 +69,7 @@ public record Job(
     }
 
     void warn(String text) {
-        progress.tell(Map.of("done", false, "warning", text));
+        progress.tell(Progress.ofWarning(text));
     }
 
     /** Fails unless this server, and another one if there is any, has what the VM needs. */

@@ -3,34 +3,31 @@ package dev.belay.qemu.backup;
 import dev.belay.backup.BackupSeries;
 import dev.belay.backup.BackupWriter;
 import dev.belay.decision.backup.BackupJob;
+import dev.belay.job.Progress;
+import dev.belay.job.ProgressJob;
+import dev.belay.job.ProgressLines;
 import dev.belay.job.StepNews;
 import dev.belay.os.LongTool;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.replica.GuestLine;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
-import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * A backup in progress, which reports in lines of JSON. Closing it cancels it and leaves nothing
- * behind.
- */
-public final class Backup implements GuestLine {
+/** A backup in progress. Closing its job cancels it and leaves nothing behind. */
+public final class Backup {
     private static final Logger log = LoggerFactory.getLogger(Backup.class);
 
     private static final Duration TOUCH_INTERVAL = Duration.ofMinutes(10);
@@ -44,7 +41,8 @@ public final class Backup implements GuestLine {
 
     private final QemuSettings settings;
     private final CountDownLatch ended = new CountDownLatch(1);
-    private final StepNews news = new StepNews();
+    private final ProgressJob progress = new ProgressJob(this::cancel);
+    private final StepNews news = progress.news();
     private final CompletableFuture<BulkQueue.Slot> slot = new CompletableFuture<>();
 
     /** Why it was aborted; empty if it was not. */
@@ -99,10 +97,8 @@ public final class Backup implements GuestLine {
         }
         try {
             var disks = backup.source.open(backup::abort);
-            Thread.ofPlatform()
-                    .daemon()
-                    .name("backup-" + job.disks().vm())
-                    .start(() -> backup.run(disks, guard, queue));
+            backup.progress.start(
+                    "backup-" + job.disks().vm(), _ -> backup.run(disks, guard, queue));
             return backup;
         } catch (IOException | RuntimeException e) {
             backup.source.release();
@@ -118,6 +114,10 @@ public final class Backup implements GuestLine {
      */
     public static void clearAfter(Replica replica, BooleanSupplier isBegun) {
         HeldSnapshot.clearAfter(replica, isBegun);
+    }
+
+    public ProgressLines lines() {
+        return new ProgressLines(progress);
     }
 
     /** Whether it may still remove older backups, which it does after releasing the disks. */
@@ -176,10 +176,9 @@ public final class Backup implements GuestLine {
             isFinished = true;
             source.release();
             log.warn("Backup of {} failed", job.disks().vm(), e);
-            news.failed(fault.isEmpty() ? explain(job, e) : fault);
+            news.tell(Progress.failed(fault.isEmpty() ? explain(job, e) : fault));
             writer.discard();
         } finally {
-            news.end();
             ended.countDown();
         }
     }
@@ -202,10 +201,10 @@ public final class Backup implements GuestLine {
                 if (fault.isEmpty()
                         && !isPruning
                         && System.nanoTime() - activeAt > LongTool.STALL_LIMIT.toNanos()) {
-                    news.failed(
+                    news.tell(Progress.failed(
                             "No progress for %d minutes. Check that the backup storage is responding."
-                                    .formatted(LongTool.STALL_LIMIT.toMinutes()));
-                    close();
+                                    .formatted(LongTool.STALL_LIMIT.toMinutes())));
+                    progress.close();
                 }
             }
         } catch (InterruptedException e) {
@@ -241,29 +240,15 @@ public final class Backup implements GuestLine {
     }
 
     private void report(BackupSeries.Pruned pruned) {
-        var line =
-                new HashMap<String, Object>(
-                        Map.of(
-                                "done",
-                                true,
-                                "server",
-                                job.disks().server().value(),
-                                "folder",
-                                writer.path().toString(),
-                                "mountPoint",
-                                mount.point(),
-                                "fileSystem",
-                                mount.fileSystem(),
-                                "removed",
-                                pruned.removed()));
-        if (!pruned.warnings().isEmpty()) {
-            line.put(
-                    "warning",
-                    pruned.warnings().stream()
-                            .limit(MAX_WARNINGS)
-                            .collect(Collectors.joining("; ")));
-        }
-        news.tell(line);
+        var result =
+                Map.of(
+                        "server", job.disks().server().value(),
+                        "folder", writer.path().toString(),
+                        "mountPoint", mount.point(),
+                        "fileSystem", mount.fileSystem(),
+                        "removed", pruned.removed());
+        var warning = pruned.warnings().stream().limit(MAX_WARNINGS).reduce((a, b) -> a + "; " + b);
+        news.tell(Progress.succeeded(result).withWarning(warning));
     }
 
     private static String explain(BackupJob job, Exception failure) {
@@ -279,22 +264,10 @@ public final class Backup implements GuestLine {
                 : why;
     }
 
-    @Override
-    public byte[] read() throws IOException {
-        return news.next();
-    }
-
-    @Override
-    public void write(byte[] bytes) {
-        throw new UnsupportedOperationException("A backup stream is read-only.");
-    }
-
     /** The client is gone, or has read the last line. */
-    @Override
-    public void close() {
+    private void cancel() {
         abort("The backup was canceled.");
         var _ = slot.thenAccept(BulkQueue.Slot::close);
         source.release();
-        news.end();
     }
 }

@@ -2,6 +2,7 @@ package dev.belay.qemu.backup;
 
 import dev.belay.backup.BackgroundCheck;
 import dev.belay.backup.BackupWriter;
+import dev.belay.job.Progress;
 import dev.belay.job.StepNews;
 import dev.belay.model.ByteCount;
 import dev.belay.qemu.host.QemuSettings;
@@ -46,7 +47,7 @@ final class BackupCopy {
         writer.chooseParent();
         var damage = copyAndVerify(disks);
         if (damage.isPresent()) {
-            news.tell(Map.of("done", false, "warning", damage.get()));
+            news.tell(Progress.ofWarning(damage.get()));
             copy(disks);
         }
     }

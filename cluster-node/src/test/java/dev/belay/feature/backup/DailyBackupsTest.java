@@ -14,6 +14,7 @@ import dev.belay.decision.status.Status;
 import dev.belay.entity.Reply;
 import dev.belay.feature.status.ClusterObserver;
 import dev.belay.http.FakeAdmin;
+import dev.belay.job.ProgressLines;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.server.GuestStreams;
@@ -149,7 +150,7 @@ class DailyBackupsTest {
                         Source.never(), Sink.<ByteString>onComplete(_ -> brokenOff.complete(null)));
         var tried =
                 new BackupMonitor(KIT.system(), Clock.systemUTC(), began, isWanted)
-                        .follow(CompletableFuture.completedFuture(new Reply.Done<>(silent)));
+                        .follow(CompletableFuture.completedFuture(new Reply.Done<>(ProgressLines.decode(silent))));
         assertThat(brokenOff).succeedsWithin(Duration.ofMinutes(1));
         return tried;
     }

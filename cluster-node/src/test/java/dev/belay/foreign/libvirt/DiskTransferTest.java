@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.foreign.disk.Staging;
 import dev.belay.job.ProgressJob;
+import dev.belay.job.ProgressLines;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.VmName;
@@ -40,12 +41,13 @@ class DiskTransferTest {
                                                 "raw",
                                                 8 << 20)));
         var copies = directory.resolve("copies");
-        var progress =
+        var job =
                 new ProgressJob(
                         "adopt",
                         started ->
                                 new DiskTransfer(new Job(null, null, null, null, staging, started))
                                         .copyIn(spec, copies));
+        var progress = new ProgressLines(job);
 
         try (var _ = queue.enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
                 var _ = queue.enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {})) {

@@ -146,7 +146,7 @@ class RealBackupCopyTest {
                         () -> source,
                         queue,
                         RemovalGuard.NONE,
-                        () -> {})) {
+                        () -> {}).lines()) {
             assertThat(backup.read()).asString().contains("waitingFor", "resyncs");
             running.forEach(BulkQueue.Slot::close);
             var lines = new ByteArrayOutputStream();

@@ -1,0 +1,130 @@
+package dev.belay.job;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.stream.Stream;
+import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+@Timeout(60)
+class ProgressJobTest {
+    private final CompletableFuture<Boolean> interrupted = new CompletableFuture<>();
+    private final CountDownLatch proceed = new CountDownLatch(1);
+
+    @Test
+    void encodesEachDistinctUpdateAsOneLine() {
+        ProgressJob.Work work =
+                job -> {
+                    job.percent(0);
+                    job.percent(0);
+                    job.bytes(1, 4);
+                    job.waitingFor("backups");
+                    job.tell(Progress.ofWarning("slow"));
+                    job.tell(Progress.succeeded(Map.of("removed", List.of("a"))));
+                };
+
+        assertThat(lines(work))
+                .containsExactly(
+                        "{'done':false,'percent':0}\n",
+                        "{'done':false,'percent':25,'bytes':1,'totalBytes':4}\n",
+                        "{'done':false,'percent':25,'waitingFor':'backups'}\n",
+                        "{'done':false,'warning':'slow'}\n",
+                        "{'done':true,'removed':['a']}\n");
+    }
+
+    @Test
+    void reportsAnExceptionAsTheLastLine() {
+        ProgressJob.Work work =
+                _ -> {
+                    throw new IOException("full");
+                };
+
+        assertThat(lines(work)).containsExactly("{'done':false,'error':'full'}\n");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "{'done':false,'percent':7,'bytes':0,'totalBytes':8796093022208,'unknown':1}",
+                "{'done':false,'percent':0,'waitingFor':'syncs'}",
+                "{'done':false,'error':'full'}",
+                "{'done':true,'warning':'old','specification':{'disks':[],'kernel':null}}"
+            })
+    void relaysTheLinesOfOtherNodesUnchanged(String line) throws JsonProcessingException {
+        var json = line.replace('\'', '"');
+
+        assertThat(Progress.parse(json).text()).isEqualTo(json);
+    }
+
+    @Test
+    void cancelingTheStreamInterruptsTheWork() {
+        var job = new ProgressJob("test", this::block);
+        var kit = ActorTestKit.create();
+        try {
+            job.progress().take(1).to(Sink.ignore()).run(kit.system());
+
+            assertThat(interrupted.join()).isTrue();
+            assertThatThrownBy(job::ignoreCancel).isInstanceOf(CancellationException.class);
+        } finally {
+            kit.shutdownTestKit();
+        }
+    }
+
+    @Test
+    void committedWorkIsNotCanceled() {
+        var job = new ProgressJob("test", this::block);
+        assertThat(job.next()).isPresent();
+        job.ignoreCancel();
+
+        job.close();
+        proceed.countDown();
+
+        assertThat(job.isCanceled()).isFalse();
+        assertThat(interrupted.join()).isFalse();
+    }
+
+    @Test
+    void startedWorkNeedsNoReaderAndIsCanceledWithoutAnInterrupt() throws InterruptedException {
+        var job = new ProgressJob(proceed::countDown).start("test", this::block);
+        assertThat(job.awaitReader(Duration.ZERO)).isFalse();
+
+        job.close();
+
+        assertThat(job.isCanceled()).isTrue();
+        assertThat(job.awaitReader(Duration.ZERO)).isTrue();
+        assertThat(interrupted.join()).isFalse();
+    }
+
+    private void block(ProgressJob job) {
+        job.news().percent(1);
+        try {
+            proceed.await();
+            interrupted.complete(Thread.interrupted());
+        } catch (InterruptedException _) {
+            interrupted.complete(true);
+        }
+    }
+
+    private static List<String> lines(ProgressJob.Work work) {
+        try (var lines = new ProgressLines(new ProgressJob("test", work))) {
+            return Stream.generate(lines::read)
+                    .takeWhile(line -> line.length > 0)
+                    .map(line -> new String(line, StandardCharsets.UTF_8).replace('"', '\''))
+                    .toList();
+        }
+    }
+}
