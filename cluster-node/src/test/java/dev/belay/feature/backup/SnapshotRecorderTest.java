@@ -7,12 +7,12 @@ import dev.belay.cluster.ClusterVersion;
 import dev.belay.decision.VmInput;
 import dev.belay.http.Caller;
 import dev.belay.http.FakeAdmin;
+import dev.belay.job.Progress;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.Waiting;
 import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.stream.javadsl.Source;
-import org.apache.pekko.util.ByteString;
 import org.junit.jupiter.api.Test;
 
 class SnapshotRecorderTest {
@@ -33,7 +33,7 @@ class SnapshotRecorderTest {
                                 "pre",
                                 () ->
                                         CompletableFuture.completedFuture(
-                                                Source.<ByteString>never())));
+                                                Source.<Progress>never())));
 
         recorder.endAbandoned(true);
         assertThat(owners.pendingSnapshots()).hasSize(1);
