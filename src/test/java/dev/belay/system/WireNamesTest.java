@@ -19,6 +19,7 @@ import dev.belay.decision.server.ServerInput;
 import dev.belay.model.Incarnation;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.ServerName;
+import dev.belay.model.WireNames;
 import dev.belay.persistence.kryo.KryoNames;
 import dev.belay.persistence.kryo.KryoSerializer;
 import dev.belay.qemu.host.QemuBuild;
@@ -129,7 +130,7 @@ class WireNamesTest {
         var inputs = INPUTS.stream().flatMap(JsonNames::implementations).distinct();
         for (var type : Stream.concat(kryo.events().stream(), inputs).toList()) {
             var label = kryo.labels().getOrDefault(type, "local");
-            lines.add("type " + label + " " + type.getSimpleName());
+            lines.add("type " + label + " " + WireNames.of(type));
             explain("type", type, label);
         }
     }
@@ -140,8 +141,8 @@ class WireNamesTest {
             var guard =
                     type.getConstructor(ServerName.class, Incarnation.class)
                             .newInstance(new ServerName("alpha"), new Incarnation(1));
-            lines.add("text " + guard);
-            explain("text", type, "guard");
+            lines.add("text " + ((JournalGuard) guard).wireText());
+            explain("type", type, "guard");
         }
         // Hashed into the names of the files that record passed self-tests.
         lines.add("text " + new QemuBuild(Path.of("qemu"), 1, 2));

@@ -1,6 +1,6 @@
 package dev.belay.bench;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import dev.belay.lab.Elapsed;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -92,7 +92,7 @@ final class DiskBench implements Callable<Integer> {
             results.put("heap", heaps);
             out.print(json ? "" : ResyncHeap.table(heaps));
         }
-        out.println(json ? new ObjectMapper().writeValueAsString(results) : "");
+        out.println(json ? Mappers.PLAIN.writeValueAsString(results) : "");
         out.flush();
         return 0;
     }

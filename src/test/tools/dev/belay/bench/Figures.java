@@ -3,6 +3,7 @@ package dev.belay.bench;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
+import dev.belay.input.Mappers;
 import java.util.List;
 import java.util.Locale;
 import java.util.OptionalDouble;
@@ -10,7 +11,7 @@ import java.util.OptionalDouble;
 /** Figures for people and for programs. */
 final class Figures {
     private static final ObjectMapper JSON =
-            new ObjectMapper().enable(SerializationFeature.INDENT_OUTPUT);
+            Mappers.builder().enable(SerializationFeature.INDENT_OUTPUT).build();
     private static final String ROW = "%-76s %10s %10s %10s %5s  %-10s %-10s %s";
 
     private Figures() {}

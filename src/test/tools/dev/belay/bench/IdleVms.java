@@ -1,7 +1,7 @@
 package dev.belay.bench;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.input.Mappers;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
 import dev.belay.os.Waiting;
@@ -15,7 +15,7 @@ record IdleVms(Lab lab) {
     private static final long POLL_MILLIS = 250;
 
     void create(String name, long diskMib) {
-        var spec = new ObjectMapper().createObjectNode().put("name", name).put("memoryMiB", 32);
+        var spec = Mappers.PLAIN.createObjectNode().put("name", name).put("memoryMiB", 32);
         spec.putObject("placement").putArray("prefer").add(lab.servers().getFirst());
         spec.putArray("disks")
                 .addObject()

@@ -1,8 +1,8 @@
 package dev.belay.bench;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.backup.Checksum;
+import dev.belay.input.Mappers;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
@@ -129,7 +129,7 @@ final class RestoreBench implements Callable<Integer> {
         words.add(image.toString());
         ImportBench.img(words.toArray(String[]::new));
         DurableFile.force(image);
-        var json = new ObjectMapper();
+        var json = Mappers.PLAIN;
         var file = backup.resolve("backup.json").toFile();
         var manifest = json.readTree(file);
         manifest.withObjectProperty("files").putPOJO("root.qcow2", Checksum.of(image, _ -> {}));

@@ -1,9 +1,9 @@
 package dev.belay.bench;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.sun.nio.file.ExtendedOpenOption;
+import dev.belay.input.Mappers;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
 import dev.belay.lab.TestVm;
@@ -54,7 +54,7 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
 
     private static ObjectNode spec(String address, int gib) {
         var spec =
-                new ObjectMapper()
+                Mappers.PLAIN
                         .createObjectNode()
                         .put("name", Stage.VM)
                         .put("memoryMiB", 128)

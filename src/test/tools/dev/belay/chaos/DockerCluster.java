@@ -1,8 +1,8 @@
 package dev.belay.chaos;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.chaos.RunningCluster.Permission;
+import dev.belay.input.Mappers;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions.Progress;
 import dev.belay.tls.Trust;
@@ -61,7 +61,7 @@ final class DockerCluster implements TestedCluster {
         }
 
         JsonNode specification() {
-            var json = new ObjectMapper().createObjectNode();
+            var json = Mappers.PLAIN.createObjectNode();
             var address = "10.94.1." + number;
             json.put("name", word).put("level", level).put("memoryMiB", 128);
             json.put("kernel", "/usr/lib/belay/guest/vmlinuz");

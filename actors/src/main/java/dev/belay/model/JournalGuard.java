@@ -6,6 +6,16 @@ package dev.belay.model;
  * can make.
  */
 public sealed interface JournalGuard {
+    ServerName server();
+
+    Incarnation incarnation();
+
+    /** Describes the guard in a refusal. Voters store this text, so all builds must agree on it. */
+    default String wireText() {
+        return "%s[server=%s, incarnation=%s]"
+                .formatted(WireNames.of(getClass()), server(), incarnation());
+    }
+
     /**
      * Refused unless {@code incarnation} is the server's newest admitted one, and neither doubted
      * nor fenced.

@@ -17,6 +17,7 @@ import dev.belay.entity.DecidingEntity;
 import dev.belay.entity.Reply;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.VmName;
+import dev.belay.model.WireNames;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -339,7 +340,7 @@ public final class VmEntity
                     VmEvent.SpecChanged _,
                     VmEvent.FailoverAdvanced _,
                     VmEvent.FailoverEnded _ ->
-                    value.getClass().getSimpleName();
+                    WireNames.of(value.getClass());
             default -> value.toString();
         };
     }

@@ -1,8 +1,8 @@
 package dev.belay.backup;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.backup.BackupOrder;
+import dev.belay.input.Mappers;
 import dev.belay.model.BackupContext;
 import dev.belay.model.ByteCount;
 import dev.belay.os.DurableFile;
@@ -188,7 +188,7 @@ public final class BackupWriter {
 
     /** Adds the specification and the checksums. After this the backup survives a power cut. */
     public void complete(long restoredBytes, Consumer<ByteCount> progress) throws IOException {
-        var spec = (ObjectNode) new ObjectMapper().readTree(order.specification());
+        var spec = (ObjectNode) Mappers.PLAIN.readTree(order.specification());
         draft.write(BackupDirectory.SPECIFICATION, draft.withImages(spec, path));
         var files =
                 Stream.concat(draft.images().stream(), Stream.of(BackupDirectory.SPECIFICATION))

@@ -1,10 +1,10 @@
 package dev.belay.doctor;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.belay.config.FenceAgentSettings;
 import dev.belay.doctor.Finding.Verdict;
 import dev.belay.fencing.FenceAgentReport;
+import dev.belay.input.Mappers;
 import dev.belay.node.NodeCommand;
 import dev.belay.qemu.Installation;
 import dev.belay.qemu.network.TapNames;
@@ -64,7 +64,7 @@ public final class DoctorCommand implements Callable<Integer> {
                         });
         if (json) {
             out.println(
-                    new ObjectMapper()
+                    Mappers.PLAIN
                             .writeValueAsString(findings.stream().map(Shown::of).toList()));
         } else {
             print(out, findings);

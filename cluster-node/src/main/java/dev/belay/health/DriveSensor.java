@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.belay.decision.Component;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.Component.Kind;
+import dev.belay.input.Mappers;
 import dev.belay.server.Sensor;
 import java.time.Duration;
 import java.util.List;
@@ -18,7 +19,7 @@ import java.util.function.Function;
  * @param run runs a command in bounded time, and returns what it printed
  */
 public record DriveSensor(Function<List<String>, String> run) implements Sensor {
-    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final ObjectMapper JSON = Mappers.PLAIN;
 
     /** The numbers of the attributes Current_Pending_Sector and Offline_Uncorrectable. */
     private static final List<Integer> UNREADABLE = List.of(197, 198);

@@ -10,6 +10,7 @@ import dev.belay.http.Problem.Code;
 import dev.belay.input.Fields;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.model.WireNames;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -83,7 +84,7 @@ public record Caller(
     }
 
     public Asked asksFor(Class<?> wish) {
-        return new Asked(Instant.now(), name, from, with, wish.getSimpleName());
+        return new Asked(Instant.now(), name, from, with, WireNames.of(wish));
     }
 
     public boolean isLooking() {

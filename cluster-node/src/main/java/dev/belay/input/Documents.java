@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
 /** The trees in a text: one of JSON, one or several of YAML. */
 public final class Documents {
     private static final JsonMapper JSON =
-            JsonMapper.builder()
+            Mappers.builder()
                     .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
                     .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                     .disable(StreamReadFeature.INCLUDE_SOURCE_IN_LOCATION)

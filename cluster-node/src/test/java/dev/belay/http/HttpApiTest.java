@@ -15,8 +15,8 @@ import dev.belay.feature.vm.VmView;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.VmName;
+import dev.belay.model.WireNames;
 import dev.belay.spec.SpecFields;
-import java.lang.reflect.RecordComponent;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashSet;
@@ -79,7 +79,7 @@ class HttpApiTest {
 
         var all = new HashSet<>(SpecFields.names());
         Arrays.stream(VmView.class.getRecordComponents())
-                .map(RecordComponent::getName)
+                .map(WireNames::of)
                 .filter(name -> !name.equals("spec"))
                 .forEach(all::add);
         assertThat(names(body))

@@ -43,11 +43,11 @@ import dev.belay.model.NicSpec;
 import dev.belay.model.Placement;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.model.WireNames;
 import dev.belay.replica.LoadSample;
 import dev.belay.replica.LockstepFigures;
 import dev.belay.spec.SpecFields;
 import java.io.IOException;
-import java.lang.reflect.RecordComponent;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -193,7 +193,7 @@ class OpenApiTest {
     @MethodSource("records")
     void aSchemaHasTheFieldsOfItsRecord(String name, Class<? extends Record> type) {
         var fields =
-                Arrays.stream(type.getRecordComponents()).map(RecordComponent::getName).toList();
+                Arrays.stream(type.getRecordComponents()).map(WireNames::of).toList();
 
         // The specification stores the slots of its devices.
         assertThat(properties(name))
@@ -212,11 +212,11 @@ class OpenApiTest {
     @MethodSource("records")
     void whatMayBeAbsentMayBeNull(String name, Class<? extends Record> type) {
         for (var component : type.getRecordComponents()) {
-            assertThat(mayBeNull(property(name, component.getName())))
-                    .as("%s.%s", name, component.getName())
+            assertThat(mayBeNull(property(name, WireNames.of(component))))
+                    .as("%s.%s", name, WireNames.of(component))
                     .isEqualTo(
                             component.getType() == java.util.Optional.class
-                                    && !component.getName().equals("apart"));
+                                    && !WireNames.of(component).equals("apart"));
         }
     }
 
@@ -226,13 +226,12 @@ class OpenApiTest {
         var spec = SpecFields.of(VmSpec.of(new VmName("web"), 64));
         var own =
                 Arrays.stream(VmView.class.getRecordComponents())
-                        .filter(component -> !component.getName().equals("spec"))
+                        .filter(component -> !WireNames.of(component).equals("spec"))
                         .toList();
 
-        assertThat(VmView.class.getRecordComponents())
-                .extracting(RecordComponent::getName)
+        assertThat(Stream.of(VmView.class.getRecordComponents()).map(WireNames::of))
                 .containsExactlyElementsOf(SpecFields.STATUS);
-        var names = new TreeSet<>(own.stream().map(RecordComponent::getName).toList());
+        var names = new TreeSet<>(own.stream().map(WireNames::of).toList());
         names.addAll(SpecFields.names());
         assertThat(texts(schema("VM").path("required"))).containsExactlyInAnyOrderElementsOf(names);
         // Present only when they are set.
@@ -242,8 +241,8 @@ class OpenApiTest {
                                 .split(" ")));
         assertThat(properties("VM")).containsExactlyInAnyOrderElementsOf(names);
         for (var component : own) {
-            assertThat(mayBeNull(property("VM", component.getName())))
-                    .as(component.getName())
+            assertThat(mayBeNull(property("VM", WireNames.of(component))))
+                    .as(WireNames.of(component))
                     .isEqualTo(component.getType() == java.util.Optional.class);
         }
         // A VM that does not exist has no specification, and only its lists are empty.
@@ -285,7 +284,7 @@ class OpenApiTest {
 
         assertThat(properties("Readiness"))
                 .containsExactlyElementsOf(
-                        Stream.concat(fields.map(RecordComponent::getName), Stream.of("disarmed"))
+                        Stream.concat(fields.map(WireNames::of), Stream.of("disarmed"))
                                 .toList());
     }
 
@@ -353,11 +352,11 @@ class OpenApiTest {
         var fields =
                 new ArrayList<>(
                         Stream.of(CloudInit.class.getRecordComponents())
-                                .map(RecordComponent::getName)
+                                .map(WireNames::of)
                                 .toList());
         assertThat(texts(schema("CloudInit").path("required"))).isEqualTo(fields);
         Stream.of(CloudNetwork.class.getRecordComponents())
-                .forEach(field -> fields.add(field.getName()));
+                .forEach(field -> fields.add(WireNames.of(field)));
         assertThat(properties("CloudInit")).containsExactlyInAnyOrderElementsOf(fields);
         assertThat(properties("CloudInitWish")).containsExactlyInAnyOrderElementsOf(fields);
     }

@@ -11,11 +11,12 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
+import dev.belay.model.WireName;
+import dev.belay.model.WireNames;
 import dev.belay.qemu.host.StoredJson;
 import dev.belay.qemu.pair.PairState;
 import dev.belay.qemu.replica.Manifest;
 import java.io.IOException;
-import java.lang.reflect.RecordComponent;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.charset.StandardCharsets;
@@ -31,6 +32,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -39,11 +42,16 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 @Tag("update")
 class ReleasedFilesTest {
+    // Class names in the last release's jars. They do not follow renames.
+    private static final String RELEASED_MANIFEST = "dev.belay.qemu.replica.Manifest";
+    private static final String RELEASED_PAIR_STATE = "dev.belay.qemu.pair.PairState";
+    private static final String RELEASED_JSON = "dev.belay.qemu.host.StoredJson";
+
     private static Path releasedJars() {
         return Path.of(System.getenv("BELAY_RELEASE"), "target/lib");
     }
 
-    /** Loads the last release with its own libraries, so it shares only the JDK with this build. */
+    /** Loads the last release with its own libraries, sharing only the JDK and {@link WireName}. */
     private static URLClassLoader lastRelease() throws IOException {
         var urls = new ArrayList<URL>();
         try (var jars = Files.newDirectoryStream(releasedJars())) {
@@ -51,7 +59,14 @@ class ReleasedFilesTest {
                 urls.add(jar.toUri().toURL());
             }
         }
-        return new URLClassLoader(urls.toArray(URL[]::new), ClassLoader.getPlatformClassLoader());
+        return new URLClassLoader(urls.toArray(URL[]::new), ClassLoader.getPlatformClassLoader()) {
+            @Override
+            protected Class<?> findClass(String name) throws ClassNotFoundException {
+                return name.equals(WireName.class.getName())
+                        ? WireName.class
+                        : super.findClass(name);
+            }
+        };
     }
 
     @ParameterizedTest
@@ -79,24 +94,27 @@ class ReleasedFilesTest {
 
     /** The last release would pass over a new component, and fail at a new constant. */
     @ParameterizedTest
-    @ValueSource(
-            classes = {
-                Manifest.class,
-                Manifest.Phase.class,
-                Manifest.Leashed.class,
-                PairState.class,
-                PairState.Stage.class
-            })
-    void theFilesAboutAVmHaveNothingThatTheLastReleaseLacks(Class<?> type) throws Exception {
+    @MethodSource("runtimeFileTypes")
+    void theFilesAboutAVmHaveNothingThatTheLastReleaseLacks(Class<?> type, String releasedName)
+            throws Exception {
         try (var released = lastRelease()) {
-            assertThat(parts(type)).isEqualTo(parts(released.loadClass(type.getName())));
+            assertThat(parts(type)).isEqualTo(parts(released.loadClass(releasedName)));
         }
+    }
+
+    static Stream<Arguments> runtimeFileTypes() {
+        return Stream.of(
+                Arguments.of(Manifest.class, RELEASED_MANIFEST),
+                Arguments.of(Manifest.Phase.class, RELEASED_MANIFEST + "$Phase"),
+                Arguments.of(Manifest.Leashed.class, RELEASED_MANIFEST + "$Leashed"),
+                Arguments.of(PairState.class, RELEASED_PAIR_STATE),
+                Arguments.of(PairState.Stage.class, RELEASED_PAIR_STATE + "$Stage"));
     }
 
     private static List<String> parts(Class<?> type) {
         return type.isEnum()
                 ? Stream.of(type.getEnumConstants()).map(Object::toString).sorted().toList()
-                : Stream.of(type.getRecordComponents()).map(RecordComponent::getName).toList();
+                : Stream.of(type.getRecordComponents()).map(WireNames::of).toList();
     }
 
     @Test
@@ -119,14 +137,14 @@ class ReleasedFilesTest {
 
         try (var released = lastRelease()) {
             var mapper =
-                    released.loadClass(StoredJson.class.getName()).getField("MAPPER").get(null);
+                    released.loadClass(RELEASED_JSON).getField("MAPPER").get(null);
             var read =
                     mapper.getClass()
                             .getMethod("readValue", String.class, Class.class)
                             .invoke(
                                     mapper,
                                     StoredJson.MAPPER.writeValueAsString(manifest),
-                                    released.loadClass(Manifest.class.getName()));
+                                    released.loadClass(RELEASED_MANIFEST));
             var written =
                     (String)
                             mapper.getClass()

@@ -3,6 +3,7 @@ package dev.belay.lab;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
+import dev.belay.input.Mappers;
 import dev.belay.os.Directories;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -18,7 +19,7 @@ import java.util.function.UnaryOperator;
 
 /** Where labs keep their files: {@code <home>/<lab>/lab.json} and a folder per node. */
 final class LabStore {
-    static final ObjectMapper JSON = new ObjectMapper().enable(SerializationFeature.INDENT_OUTPUT);
+    static final ObjectMapper JSON = Mappers.builder().enable(SerializationFeature.INDENT_OUTPUT).build();
 
     /**
      * The path of a Unix socket has at most 108 characters, and a replica's sockets lie below the

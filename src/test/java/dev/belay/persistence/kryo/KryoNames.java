@@ -1,12 +1,12 @@
 package dev.belay.persistence.kryo;
 
+import dev.belay.model.WireNames;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
 import java.lang.reflect.Type;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -61,16 +61,16 @@ public final class KryoNames implements KryoTypes.Registry {
                     .toString();
         }
         var components = type.getRecordComponents();
-        var positions = IntStream.range(0, components.length).boxed();
         var order =
                 growth.containsKey(type)
-                        ? positions
-                        : positions.sorted(Comparator.comparing(k -> components[k].getName()));
-        return growth.getOrDefault(type, "") + order.map(k -> field(components[k], k)).toList();
+                        ? IntStream.range(0, components.length)
+                        : IntStream.of(RecordLayout.of(type).sortedPositions());
+        return growth.getOrDefault(type, "")
+                + order.mapToObj(k -> field(components[k], k)).toList();
     }
 
     private String field(RecordComponent component, int position) {
-        return component.getName() + "@" + position + " " + label(component.getGenericType());
+        return WireNames.of(component) + "@" + position + " " + label(component.getGenericType());
     }
 
     private String label(Type type) {

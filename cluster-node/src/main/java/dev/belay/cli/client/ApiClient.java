@@ -4,6 +4,7 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.MissingNode;
+import dev.belay.input.Mappers;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -37,7 +38,7 @@ import javax.net.ssl.SSLHandshakeException;
  * first one certainly did not get it: it could be carried out twice.
  */
 public final class ApiClient implements AutoCloseable {
-    public static final ObjectMapper MAPPER = new ObjectMapper();
+    public static final ObjectMapper MAPPER = Mappers.PLAIN;
 
     /** The statuses of a node that cannot answer now, or not so many requests; another node may. */
     private static final Set<Integer> BUSY = Set.of(429, 503);

@@ -1,13 +1,10 @@
 package dev.belay.feature.alert;
 
-import com.fasterxml.jackson.annotation.JsonAutoDetect.Visibility;
-import com.fasterxml.jackson.annotation.PropertyAccessor;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import dev.belay.decision.alert.Alert;
+import dev.belay.input.Mappers;
 import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -29,12 +26,8 @@ final class DeliveredAlerts {
     private static final Logger LOG = LoggerFactory.getLogger(DeliveredAlerts.class);
 
     private static final ObjectMapper JSON =
-            JsonMapper.builder()
-                    .addModules(new Jdk8Module(), new JavaTimeModule())
-                    // Only components are data.
-                    .visibility(PropertyAccessor.GETTER, Visibility.NONE)
-                    .visibility(PropertyAccessor.IS_GETTER, Visibility.NONE)
-                    .visibility(PropertyAccessor.FIELD, Visibility.ANY)
+            Mappers.componentsOnly()
+                    .addModule(new JavaTimeModule())
                     .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
                     .build();
 

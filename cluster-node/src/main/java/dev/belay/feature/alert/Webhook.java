@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.alert.Alert;
 import dev.belay.feature.alert.WebhookClient.Payload;
+import dev.belay.input.Mappers;
 import java.io.IOException;
 import java.net.URLEncoder;
 import java.nio.ByteBuffer;
@@ -24,7 +25,7 @@ import java.util.stream.Stream;
 record Webhook(String url, String format) {
     static final Webhook NONE = new Webhook("", "auto");
 
-    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final ObjectMapper JSON = Mappers.PLAIN;
 
     /** In bytes of UTF-8; Discord has the lowest limit, 2000 characters. */
     private static final int MAX_TEXT = 1900;

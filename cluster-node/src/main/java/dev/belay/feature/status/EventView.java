@@ -16,6 +16,7 @@ import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.decision.server.ServerEvent;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.http.Json;
+import dev.belay.model.WireNames;
 import java.time.Instant;
 import java.util.Optional;
 
@@ -78,7 +79,7 @@ public record EventView(
 
     private static ObjectNode body(Object event) {
         var node = Json.MAPPER.createObjectNode();
-        node.put("type", event.getClass().getSimpleName());
+        node.put("type", WireNames.of(event.getClass()));
         var fields = Json.MAPPER.<JsonNode>valueToTree(event);
         if (fields.isObject()) {
             node.setAll((ObjectNode) fields);

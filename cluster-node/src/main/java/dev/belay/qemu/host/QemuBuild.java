@@ -20,4 +20,11 @@ public record QemuBuild(Path program, long size, long modifiedMillis) {
             return Optional.empty();
         }
     }
+
+    /** Hashed into the names of stored self-test results, so it must survive renames. */
+    @Override
+    public String toString() {
+        return "QemuBuild[program=%s, size=%s, modifiedMillis=%s]"
+                .formatted(program, size, modifiedMillis);
+    }
 }

@@ -1,12 +1,10 @@
 package dev.belay.qemu.host;
 
-import com.fasterxml.jackson.annotation.JsonAutoDetect.Visibility;
-import com.fasterxml.jackson.annotation.PropertyAccessor;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.module.SimpleModule;
-import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import dev.belay.input.Mappers;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.NicSpec;
@@ -33,13 +31,8 @@ public final class StoredJson {
     }
 
     private static ObjectMapper plain() {
-        return new ObjectMapper()
-                .registerModule(new Jdk8Module())
-                // Components only: isPinned() and the like are not data.
-                .setVisibility(PropertyAccessor.GETTER, Visibility.NONE)
-                .setVisibility(PropertyAccessor.IS_GETTER, Visibility.NONE)
-                .setVisibility(PropertyAccessor.FIELD, Visibility.ANY)
+        return Mappers.componentsOnly()
                 .configure(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES, false)
-                .enable(SerializationFeature.INDENT_OUTPUT);
+                .enable(SerializationFeature.INDENT_OUTPUT).build();
     }
 }

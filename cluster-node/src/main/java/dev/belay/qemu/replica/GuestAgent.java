@@ -3,6 +3,7 @@ package dev.belay.qemu.replica;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.input.Mappers;
 import dev.belay.qemu.qmp.QmpLines;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -23,7 +24,7 @@ import java.util.concurrent.TimeUnit;
  * answers is the guest's word, and worth no more. Blocks.
  */
 final class GuestAgent implements AutoCloseable {
-    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final ObjectMapper JSON = Mappers.PLAIN;
 
     /** An emulated guest may take a second to start the program that an order needs. */
     private static final Duration LIMIT = Duration.ofSeconds(10);

@@ -2,6 +2,7 @@ package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.input.Mappers;
 import dev.belay.model.CardModel;
 import dev.belay.model.CpuFlags;
 import dev.belay.model.DiskBus;
@@ -64,7 +65,7 @@ public final class QemuCommand {
     private static final String DEVICE = "vblk";
     private static final Pattern DEVICE_PATH =
             Pattern.compile("/(?:ua-)?" + DEVICE + "(\\d{1,3})(/|$)");
-    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final ObjectMapper JSON = Mappers.PLAIN;
 
     private QemuCommand() {}
 

@@ -77,7 +77,7 @@ class DrillRunnerTest {
     void aServerGetsReadyBeforeItIsCutOff() {
         assertThat(refusal(ALPHA, false)).isEmpty();
 
-        assertThat(servers.told).containsExactly("alpha GetReady", "alpha CutOff");
+        assertThat(servers.told).containsExactly("alpha " + DrillActor.GetReady.class.getSimpleName(), "alpha " + DrillActor.CutOff.class.getSimpleName());
         assertThat(drills.lastDrill(ALPHA)).isPresent();
     }
 
@@ -86,7 +86,7 @@ class DrillRunnerTest {
         servers.refusal = Optional.of("another drill goes on");
 
         assertThat(refusal(ALPHA, false)).isEqualTo("another drill goes on");
-        assertThat(servers.told).containsExactly("alpha GetReady");
+        assertThat(servers.told).containsExactly("alpha " + DrillActor.GetReady.class.getSimpleName());
         assertThat(drills.lastDrill(ALPHA)).isEmpty();
     }
 

@@ -3,7 +3,6 @@ package dev.belay.persistence.kryo;
 import com.esotericsoftware.kryo.Kryo;
 import com.esotericsoftware.kryo.io.Input;
 import com.esotericsoftware.kryo.io.Output;
-import com.esotericsoftware.kryo.serializers.RecordSerializer;
 import com.esotericsoftware.kryo.util.Pool;
 import dev.belay.cluster.ClusterVersion;
 import java.io.NotSerializableException;
@@ -175,8 +174,7 @@ public final class KryoCodec {
         try {
             object =
                     reading.isUpcast() && reading.type().isRecord()
-                            ? kryo.readObject(
-                                    in, reading.type(), new RecordSerializer<>(raw(reading)))
+                            ? kryo.readObject(in, reading.type(), SortedRecordSerializer.INSTANCE)
                             : kryo.readObject(in, reading.type());
         } catch (RuntimeException e) {
             throw unreadable(manifest, String.valueOf(e.getMessage()), e);
@@ -186,11 +184,6 @@ public final class KryoCodec {
             throw unreadable(manifest, (bytes.length - in.position()) + " trailing bytes", null);
         }
         return object;
-    }
-
-    @SuppressWarnings("unchecked")
-    private static <T> Class<T> raw(TypeTable.Reading reading) {
-        return (Class<T>) reading.type();
     }
 
     private static NotSerializableException unreadable(

@@ -3,7 +3,6 @@ package dev.belay.persistence.kryo;
 import com.esotericsoftware.kryo.Kryo;
 import com.esotericsoftware.kryo.Registration;
 import com.esotericsoftware.kryo.serializers.OptionalSerializers.OptionalSerializer;
-import com.esotericsoftware.kryo.serializers.RecordSerializer;
 import com.esotericsoftware.kryo.serializers.TimeSerializers.DurationSerializer;
 import com.esotericsoftware.kryo.serializers.TimeSerializers.InstantSerializer;
 import java.time.Duration;
@@ -68,7 +67,7 @@ final class KryoFactory {
         } else {
             var growing = types.growing(type);
             kryo.register(
-                    type, growing.isPresent() ? growing.get() : new RecordSerializer<>(type), id);
+                    type, growing.isPresent() ? growing.get() : SortedRecordSerializer.INSTANCE, id);
         }
     }
 

@@ -1,11 +1,13 @@
 package dev.belay.persistence.kryo;
 
+import static dev.belay.persistence.kryo.SortedRecordSerializer.readComponents;
+import static dev.belay.persistence.kryo.SortedRecordSerializer.writeComponents;
+
 import com.esotericsoftware.kryo.Kryo;
 import com.esotericsoftware.kryo.KryoException;
 import com.esotericsoftware.kryo.Serializer;
 import com.esotericsoftware.kryo.io.Input;
 import com.esotericsoftware.kryo.io.Output;
-import com.esotericsoftware.kryo.serializers.RecordSerializer;
 import java.util.List;
 import java.util.function.Function;
 
@@ -35,10 +37,10 @@ public record OldPart<N>(Class<N> present, Reader<N> reader, Writer<N> writer) {
      */
     public static <N, O> OldPart<N> was(
             Class<N> present, Class<O> old, Function<? super O, ? extends N> toPresent) {
-        var serializer = new RecordSerializer<>(old);
+        var serializer = SortedRecordSerializer.INSTANCE;
         return new OldPart<>(
                 present,
-                (kryo, in) -> toPresent.apply(serializer.read(kryo, in, old)),
+                (kryo, in) -> toPresent.apply(old.cast(serializer.read(kryo, in, old))),
                 (_, _, _) -> {
                     throw new KryoException(
                             "Cannot write the read-only legacy type " + old.getSimpleName());
@@ -49,15 +51,16 @@ public record OldPart<N>(Class<N> present, Reader<N> reader, Writer<N> writer) {
      * Says that the part did not tell yet how many components it has.
      *
      * @param usual what components are that it did not have
-     * @param components those that it had
+     * @param components the wire names of those that it had
      */
     @SuppressWarnings("unchecked") // the class of an object is that of its type
     public static <R extends Record> OldPart<R> uncounted(R usual, List<String> components) {
-        var records = new GrowingRecords<>(usual, usual.getClass().getRecordComponents().length);
+        var layout = RecordLayout.of(usual.getClass());
+        var positions = layout.sortedPositions(components);
         return new OldPart<>(
                 (Class<R>) usual.getClass(),
-                (kryo, in) -> records.readSorted(kryo, in, components),
-                (kryo, out, object) -> records.writeSorted(kryo, out, object, components));
+                (kryo, in) -> (R) readComponents(kryo, in, layout, positions, layout.values(usual)),
+                (kryo, out, object) -> writeComponents(kryo, out, layout, positions, object));
     }
 
     /** Says that another record has taken the place of this one, and how each becomes the other. */

@@ -1,8 +1,6 @@
 package dev.belay.persistence.kryo;
 
 import dev.belay.cluster.ClusterVersion;
-import java.lang.reflect.Method;
-import java.lang.reflect.RecordComponent;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
@@ -13,20 +11,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Tells from which cluster version on all nodes understand an object. */
 final class Understanding {
-    /** Keeps what reflection says of a class, which takes long to ask for. */
-    private static final ClassValue<Method[]> COMPONENTS =
-            new ClassValue<>() {
-                @Override
-                protected Method[] computeValue(Class<?> type) {
-                    var accessors =
-                            Arrays.stream(type.getRecordComponents())
-                                    .map(RecordComponent::getAccessor)
-                                    .toArray(Method[]::new);
-                    Arrays.stream(accessors).forEach(accessor -> accessor.setAccessible(true));
-                    return accessors;
-                }
-            };
-
     /** By classes and constants of enums; what is not in here was there from the beginning. */
     private final Map<Object, Integer> since = new HashMap<>();
 
@@ -55,11 +39,8 @@ final class Understanding {
                 var records = growing.get(part.getClass());
                 int own = since.getOrDefault(part.getClass(), ClusterVersion.FIRST);
                 int grown = records == null ? own : Math.max(own, records.needed(part));
-                yield Math.max(
-                        grown,
-                        most(
-                                Arrays.stream(COMPONENTS.get(part.getClass()))
-                                        .map(accessor -> GrowingRecords.value(accessor, part))));
+                var values = RecordLayout.of(part.getClass()).values(part);
+                yield Math.max(grown, most(Arrays.stream(values)));
             }
             case Enum<?> constant -> since.getOrDefault(constant, ClusterVersion.FIRST);
             case null, default -> ClusterVersion.FIRST;

@@ -53,19 +53,12 @@ final class ServerTable {
     Outcome check(List<JournalGuard> guards) {
         var changes = new HashMap<String, byte[]>();
         for (var guard : guards) {
-            var name =
-                    switch (guard) {
-                        case Grants(var server, var _) -> server.value();
-                        case Admits(var server, var _) -> server.value();
-                        case Fences(var server, var _) -> server.value();
-                        case Doubts(var server, var _) -> server.value();
-                        case Trusts(var server, var _) -> server.value();
-                    };
+            var name = guard.server().value();
             var row = Optional.ofNullable(changes.get(name)).or(() -> row(name));
             var server = server(row);
             var refusal = refusal(guard, server);
             if (refusal.isPresent()) {
-                return new Outcome.Refuse(guard + " does not hold: " + name + refusal.get());
+                return new Outcome.Refuse(guard.wireText() + " does not hold: " + name + refusal.get());
             }
             changes.put(name, toBytes(after(guard, server)));
         }

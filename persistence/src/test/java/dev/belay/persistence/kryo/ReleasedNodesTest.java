@@ -5,24 +5,32 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
 import dev.belay.cluster.ClusterVersion;
+import dev.belay.decision.cluster.ClusterState;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.state.VmState;
 import dev.belay.persistence.kryo.testing.AnyValue;
 import dev.belay.persistence.kryo.testing.ReleasedBuild;
 import java.io.IOException;
+import java.lang.reflect.Modifier;
 import java.lang.reflect.Proxy;
-import java.lang.reflect.RecordComponent;
-import java.util.Arrays;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.apache.pekko.actor.ActorSystem;
 import org.apache.pekko.actor.BootstrapSetup;
 import org.apache.pekko.actor.ExtendedActorSystem;
 import org.apache.pekko.actor.setup.ActorSystemSetup;
+import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.serialization.SerializerWithStringManifest;
 import org.junit.jupiter.api.AfterAll;
@@ -37,11 +45,30 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("update")
 class ReleasedNodesTest {
-    private static final List<String> TYPES =
-            List.of(
-                    "dev.belay.persistence.kryo.ModelTypes",
-                    "dev.belay.persistence.kryo.DecisionTypes",
-                    "dev.belay.persistence.kryo.MessageTypes");
+    /** Class names in the last release's jars. They do not follow renames. */
+    private static final ClassNames RELEASED_NAMES =
+            new ClassNames(
+                    "dev.belay.persistence.kryo.KryoSerializer",
+                    List.of(
+                            "dev.belay.persistence.kryo.ModelTypes",
+                            "dev.belay.persistence.kryo.DecisionTypes",
+                            "dev.belay.persistence.kryo.MessageTypes"),
+                    List.of(
+                            "dev.belay.decision.cluster.ClusterState",
+                            "dev.belay.decision.server.ServerState",
+                            "dev.belay.decision.vm.state.VmState"));
+
+    private static final ClassNames CURRENT_NAMES =
+            new ClassNames(
+                    KryoSerializer.class.getName(),
+                    List.of(
+                            ModelTypes.class.getName(),
+                            DecisionTypes.class.getName(),
+                            MessageTypes.class.getName()),
+                    List.of(
+                            ClusterState.class.getName(),
+                            ServerState.class.getName(),
+                            VmState.class.getName()));
 
     private static final int VALUES_OF_EACH = 300;
 
@@ -53,17 +80,20 @@ class ReleasedNodesTest {
      */
     private record Usual(Object record, int first) {}
 
+    private record ClassNames(String serializer, List<String> registrars, List<String> states) {}
+
     /** One build's serializer, as a node of it has it. */
     private record Node(
             ClassLoader classes,
+            ClassNames names,
             ActorSystem system,
             SerializerWithStringManifest serializer,
             Map<Class<?>, Usual> growing)
             implements AutoCloseable {
-        static Node of(ClassLoader classes) throws ReflectiveOperationException {
+        static Node of(ClassLoader classes, ClassNames names) throws ReflectiveOperationException {
             var config =
                     ConfigFactory.load()
-                            .withValue("belay.kryo.types", ConfigValueFactory.fromIterable(TYPES));
+                            .withValue("belay.kryo.types", ConfigValueFactory.fromIterable(names.registrars()));
             var system =
                     ActorSystem.create(
                             "belay",
@@ -71,43 +101,53 @@ class ReleasedNodesTest {
                                     BootstrapSetup.create(config).withClassloader(classes),
                                     new VersionSetup(() -> ClusterVersion.OLDEST)));
             var serializer =
-                    classes.loadClass("dev.belay.persistence.kryo.KryoSerializer")
+                    classes.loadClass(names.serializer())
                             .getConstructor(ExtendedActorSystem.class)
                             .newInstance(system);
             return new Node(
-                    classes, system, (SerializerWithStringManifest) serializer, new HashMap<>());
+                    classes, names, system, (SerializerWithStringManifest) serializer, new HashMap<>());
         }
 
         /** What it stores and sends, by the names of that, and all that may be in it by numbers. */
         Map<Object, Class<?>> types() throws ReflectiveOperationException {
             var found = new LinkedHashMap<Object, Class<?>>();
-            var registry = classes.loadClass("dev.belay.persistence.kryo.KryoTypes$Registry");
-            var list =
-                    Proxy.newProxyInstance(
-                            classes,
-                            new Class<?>[] {registry},
-                            (_, method, values) -> {
-                                switch (method.getName()) {
-                                    case "persisted", "message" -> {
-                                        found.put(values[0], (Class<?>) values[2]);
-                                        found.put(values[1], (Class<?>) values[2]);
-                                    }
-                                    case "part" -> found.put(values[0], (Class<?>) values[1]);
-                                    case "growing" -> {
-                                        found.put(values[0], values[1].getClass());
-                                        growing.put(
-                                                values[1].getClass(),
-                                                new Usual(values[1], (int) values[2]));
-                                    }
-                                    default -> {}
-                                }
-                                return null;
-                            });
-            for (var name : TYPES) {
-                var types = classes.loadClass(name).getConstructor().newInstance();
-                types.getClass().getMethod("register", registry).invoke(types, list);
+            for (var name : names.registrars()) {
+                var registrar = classes.loadClass(name);
+                var register =
+                        Stream.of(registrar.getInterfaces()[0].getMethods())
+                                .filter(method -> Modifier.isAbstract(method.getModifiers()))
+                                .findFirst()
+                                .orElseThrow();
+                var registry =
+                        Proxy.newProxyInstance(
+                                classes,
+                                register.getParameterTypes(),
+                                (_, _, arguments) -> {
+                                    collect(arguments, found);
+                                    return null;
+                                });
+                register.invoke(registrar.getConstructor().newInstance(), registry);
             }
             return found;
+        }
+
+        /** Recognizes a registration by its arguments, as method names may differ between builds. */
+        private void collect(Object[] arguments, Map<Object, Class<?>> found) {
+            if (!(arguments[0] instanceof Integer id)) {
+                return;
+            }
+            switch (arguments[1]) {
+                case String manifest -> {
+                    found.put(id, (Class<?>) arguments[2]);
+                    found.put(manifest, (Class<?>) arguments[2]);
+                }
+                case Class<?> type -> found.put(id, type);
+                case Record defaults -> {
+                    found.put(id, defaults.getClass());
+                    growing.put(defaults.getClass(), new Usual(defaults, (int) arguments[2]));
+                }
+                default -> {}
+            }
         }
 
         /** The same record as nobody could tell it from an older one. */
@@ -116,33 +156,17 @@ class ReleasedNodesTest {
             if (usual == null) {
                 return value;
             }
-            var components = value.getClass().getRecordComponents();
-            try {
-                var values = new Object[components.length];
-                for (int k = 0; k < values.length; k++) {
-                    values[k] =
-                            GrowingRecords.value(
-                                    components[k], k < usual.first() ? value : usual.record());
-                }
-                var constructor =
-                        value.getClass()
-                                .getDeclaredConstructor(
-                                        Arrays.stream(components)
-                                                .map(RecordComponent::getType)
-                                                .toArray(Class<?>[]::new));
-                constructor.setAccessible(true);
-                return constructor.newInstance(values);
-            } catch (ReflectiveOperationException e) {
-                throw new IllegalStateException(e);
-            }
+            var layout = RecordLayout.of(value.getClass());
+            var values = layout.values(usual.record());
+            System.arraycopy(layout.values(value), 0, values, 0, usual.first());
+            return layout.create(values);
         }
 
         AnyValue values() throws ReflectiveOperationException {
-            var states =
-                    List.<Class<?>>of(
-                            classes.loadClass("dev.belay.decision.cluster.ClusterState"),
-                            classes.loadClass("dev.belay.decision.server.ServerState"),
-                            classes.loadClass("dev.belay.decision.vm.state.VmState"));
+            var states = new ArrayList<Class<?>>();
+            for (var name : names.states()) {
+                states.add(classes.loadClass(name));
+            }
             return new AnyValue(
                     new Random(1),
                     Adapter.toTyped(system.deadLetters()),
@@ -158,8 +182,8 @@ class ReleasedNodesTest {
 
     @BeforeAll
     static void start() throws Exception {
-        released = Node.of(ReleasedBuild.last());
-        present = Node.of(ReleasedNodesTest.class.getClassLoader());
+        released = Node.of(ReleasedBuild.last(), RELEASED_NAMES);
+        present = Node.of(ReleasedNodesTest.class.getClassLoader(), CURRENT_NAMES);
     }
 
     @AfterAll
@@ -201,7 +225,7 @@ class ReleasedNodesTest {
                     comesBack(from, to, value).ifPresent(why -> wrong.putIfAbsent(name, why));
                 }
             }
-            if (said == 0 && !isNew(name, type.getValue())) {
+            if (said == 0 && !isNew(type.getValue())) {
                 wrong.put(name, "is never said in a way that the other node knows");
             }
         }
@@ -213,18 +237,50 @@ class ReleasedNodesTest {
     }
 
     /** Whether the whole type is new. It may have been renamed, or moved to another package. */
-    private static boolean isNew(String manifest, Class<?> type)
-            throws ReflectiveOperationException {
+    private static boolean isNew(Class<?> type) throws ReflectiveOperationException {
         var known = released.types();
-        var name = type.getName().substring(type.getPackageName().length());
-        return !known.containsKey(manifest)
-                && known.values().stream().noneMatch(old -> old.getName().endsWith(name));
+        return present.types().entrySet().stream()
+                .filter(entry -> entry.getValue().equals(type))
+                .noneMatch(entry -> known.containsKey(entry.getKey()));
+    }
+
+    /** Compares values of two builds by position, because a round trip would undo a swap. */
+    private static boolean matches(Object sent, Object read) {
+        return switch (sent) {
+            case Record _ -> {
+                var left = RecordLayout.of(sent.getClass()).values(sent);
+                var right = RecordLayout.of(read.getClass()).values(read);
+                yield IntStream.range(0, Math.min(left.length, right.length))
+                        .allMatch(k -> matches(left[k], right[k]));
+            }
+            case Optional<?> value ->
+                    matches(value.stream().toList(), ((Optional<?>) read).stream().toList());
+            case Map<?, ?> map -> matches(map.entrySet(), ((Map<?, ?>) read).entrySet());
+            case Map.Entry<?, ?> entry ->
+                    read instanceof Map.Entry<?, ?> other
+                            && matches(entry.getKey(), other.getKey())
+                            && matches(entry.getValue(), other.getValue());
+            case Collection<?> items ->
+                    read instanceof Collection<?> others
+                            && items.size() == others.size()
+                            && items.stream().allMatch(item -> hasMatch(item, others));
+            case Enum<?> constant -> constant.name().equals(((Enum<?>) read).name());
+            case ActorRef<?> _ -> true;
+            default -> Objects.deepEquals(sent, read);
+        };
+    }
+
+    private static boolean hasMatch(Object sent, Collection<?> read) {
+        return read.stream().anyMatch(item -> matches(sent, item));
     }
 
     private static Optional<String> comesBack(Node from, Node to, Object value) {
         try {
             var manifest = from.serializer().manifest(value);
             var read = to.serializer().fromBinary(from.serializer().toBinary(value), manifest);
+            if (!matches(value, read)) {
+                return Optional.of(value + " was read as " + read);
+            }
             var back =
                     from.serializer()
                             .fromBinary(

@@ -3,6 +3,8 @@ package dev.belay.persistence.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
+import dev.belay.model.WireNames;
+import dev.belay.persistence.kryo.DecisionTypes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -59,7 +61,7 @@ class ReleasedLogTest {
                 ActorSystem.create(
                         "Released",
                         ConfigFactory.parseString(
-                                        "belay.kryo.types += dev.belay.persistence.kryo.DecisionTypes")
+                                        "belay.kryo.types += " + DecisionTypes.class.getName())
                                 .withFallback(ConfigFactory.load())
                                 .resolve());
         try {
@@ -67,7 +69,7 @@ class ReleasedLogTest {
             return history(release).stream()
                     .map(entry -> entry.event().bytes())
                     .map(bytes -> serialization.deserialize(bytes, PersistentRepr.class).get())
-                    .map(event -> event.payload().getClass().getSimpleName())
+                    .map(event -> WireNames.of(event.payload().getClass()))
                     .toList();
         } finally {
             system.terminate();

@@ -28,10 +28,11 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("update")
 class ReleasedVotersTest {
+    // Names in strings are those in the last release's jars. They do not follow renames.
     private static final String RAFT = "dev.belay.persistence.raft.";
     private static final int VALUES = 2000;
+    private static final List<String> VOTERS = List.of("alpha", "bravo", "web");
     private static final ReleasedBuild RELEASED = ReleasedBuild.last();
-    private static final ClassLoader PRESENT = ReleasedVotersTest.class.getClassLoader();
 
     /** What is said only from the next version on, or, as for Raise, to get there. */
     private static final Predicate<Object> UNDERSTOOD =
@@ -47,52 +48,64 @@ class ReleasedVotersTest {
         RELEASED.close();
     }
 
-    private static Method method(ClassLoader build, String type, String name, Class<?>... of)
+    private static Method method(String type, String name, Class<?>... of)
             throws ReflectiveOperationException {
-        var method = build.loadClass(RAFT + type).getDeclaredMethod(name, of);
+        var method = RELEASED.loadClass(RAFT + type).getDeclaredMethod(name, of);
         method.setAccessible(true);
         return method;
     }
 
     /** Reads the bytes and writes them again. */
-    private static byte[] again(ClassLoader build, String codec, byte[] bytes)
+    private static byte[] again(String codec, byte[] bytes)
             throws ReflectiveOperationException {
-        var decode = method(build, codec, "decode", byte[].class);
+        var decode = method(codec, "decode", byte[].class);
         var read = decode.invoke(null, bytes);
-        return (byte[]) method(build, codec, "encode", decode.getReturnType()).invoke(null, read);
+        return (byte[]) method(codec, "encode", decode.getReturnType()).invoke(null, read);
     }
 
     @Test
     void votersOfTheLastReleaseReadWhatThisBuildSays() throws Exception {
-        for (var bytes : commands(PRESENT)) {
-            assertThat(again(RELEASED, "CommandCodec", bytes)).isEqualTo(bytes);
+        for (var bytes : currentCommands()) {
+            assertThat(again("CommandCodec", bytes)).isEqualTo(bytes);
         }
         var values = new AnyValue(new Random(1));
         for (int k = 0; k < VALUES; k++) {
             var query = QueryCodec.encode((Query) values.of(Query.class));
-            assertThat(again(RELEASED, "QueryCodec", query)).isEqualTo(query);
+            assertThat(again("QueryCodec", query)).isEqualTo(query);
             var reply = (Reply) values.of(Reply.class);
             if (UNDERSTOOD.test(reply)) {
                 var bytes = ReplyCodec.encode(reply);
-                assertThat(again(RELEASED, "ReplyCodec", bytes)).as("%s", reply).isEqualTo(bytes);
+                assertThat(again("ReplyCodec", bytes)).as("%s", reply).isEqualTo(bytes);
             }
         }
     }
 
-    /** Commands of one build, as bytes. */
-    private static List<byte[]> commands(ClassLoader build) throws ReflectiveOperationException {
-        var request = build.loadClass(RAFT + "CommandCodec$Request");
+    private static List<byte[]> currentCommands() {
+        var values = new AnyValue(new Random(2));
+        var all = new ArrayList<byte[]>();
+        while (all.size() < VALUES) {
+            var command = (Command) values.of(Command.class);
+            if (UNDERSTOOD.test(command)) {
+                var request = new CommandCodec.Request(new UUID(2, all.size()), command);
+                all.add(CommandCodec.encode(request));
+            }
+        }
+        return all;
+    }
+
+    private static List<byte[]> releasedCommands() throws ReflectiveOperationException {
+        var request = RELEASED.loadClass(RAFT + "CommandCodec$Request");
         var make =
                 request.getDeclaredConstructor(
                         Arrays.stream(request.getRecordComponents())
                                 .map(RecordComponent::getType)
                                 .toArray(Class<?>[]::new));
         make.setAccessible(true);
-        var encode = method(build, "CommandCodec", "encode", request);
+        var encode = method("CommandCodec", "encode", request);
         var values = new AnyValue(new Random(2));
         var all = new ArrayList<byte[]>();
         while (all.size() < VALUES) {
-            var command = values.of(build.loadClass(RAFT + "Command"));
+            var command = values.of(RELEASED.loadClass(RAFT + "Command"));
             if (UNDERSTOOD.test(command)) {
                 all.add(
                         (byte[])
@@ -106,36 +119,52 @@ class ReleasedVotersTest {
     /** One that differed would fall apart from the others, and nobody would notice. */
     @Test
     void votersOfBothBuildsComeToTheSameState() throws Exception {
-        var commands = commands(RELEASED);
-        commands.addAll(commands(PRESENT));
+        var commands = releasedCommands();
+        commands.addAll(currentCommands());
 
-        var released = snapshot(RELEASED, "released", commands);
-        var present = snapshot(PRESENT, "present", commands);
+        var released = releasedSnapshot(commands);
+        var present = currentSnapshot(commands);
 
         assertThat(present).hasSameBinaryContentAs(released);
         assertThat(Files.size(present)).isGreaterThan(VALUES);
-        restored(RELEASED, present);
-        restored(PRESENT, released);
+        restored(present);
+        var store = folder.resolve("from-release.mv");
+        SnapshotFile.restore(released, store);
+        assertThat(store).exists();
     }
 
-    private Path snapshot(ClassLoader build, String name, List<byte[]> commands) throws Exception {
-        var file = folder.resolve(name + ".snapshot");
-        var type = build.loadClass(RAFT + "JournalStore");
+    private Path currentSnapshot(List<byte[]> commands) throws IOException {
+        var file = folder.resolve("current.snapshot");
+        try (var store = JournalStore.open(folder.resolve("current.mv"))) {
+            var logic = new JournalLogic(store, VOTERS);
+            for (int k = 0; k < commands.size(); k++) {
+                logic.apply(k + 1L, commands.get(k));
+            }
+            try (var view = store.view()) {
+                SnapshotFile.write(view, file);
+            }
+        }
+        return file;
+    }
+
+    private Path releasedSnapshot(List<byte[]> commands) throws Exception {
+        var file = folder.resolve("released.snapshot");
+        var type = RELEASED.loadClass(RAFT + "JournalStore");
         try (var store =
                 (AutoCloseable)
-                        method(build, "JournalStore", "open", Path.class)
-                                .invoke(null, folder.resolve(name + ".mv"))) {
+                        method("JournalStore", "open", Path.class)
+                                .invoke(null, folder.resolve("released.mv"))) {
             var make =
-                    build.loadClass(RAFT + "JournalLogic")
+                    RELEASED.loadClass(RAFT + "JournalLogic")
                             .getDeclaredConstructor(type, Collection.class);
             make.setAccessible(true);
-            var logic = make.newInstance(store, List.of("alpha", "bravo", "web"));
-            var apply = method(build, "JournalLogic", "apply", long.class, byte[].class);
+            var logic = make.newInstance(store, VOTERS);
+            var apply = method("JournalLogic", "apply", long.class, byte[].class);
             for (int k = 0; k < commands.size(); k++) {
                 apply.invoke(logic, k + 1L, commands.get(k));
             }
-            try (var view = (AutoCloseable) method(build, "JournalStore", "view").invoke(store)) {
-                method(build, "SnapshotFile", "write", view.getClass(), Path.class)
+            try (var view = (AutoCloseable) method("JournalStore", "view").invoke(store)) {
+                method("SnapshotFile", "write", view.getClass(), Path.class)
                         .invoke(null, view, file);
             }
         }
@@ -143,9 +172,9 @@ class ReleasedVotersTest {
     }
 
     /** Reads a snapshot, which fails where a table is not known. */
-    private void restored(ClassLoader build, Path snapshot) throws Exception {
+    private void restored(Path snapshot) throws Exception {
         var store = folder.resolve("restored.mv");
-        method(build, "SnapshotFile", "restore", Path.class, Path.class)
+        method("SnapshotFile", "restore", Path.class, Path.class)
                 .invoke(null, snapshot, store);
         assertThat(store).exists();
     }

@@ -20,6 +20,7 @@ import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.model.RunRight;
+import dev.belay.model.WireNames;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -371,7 +372,7 @@ final class VmSolo {
             accepted.actions().forEach(steps::act);
         }
         for (var right : over) {
-            steps.add(new VmEvent.LoserEnded(now.at(), right, input.getClass().getSimpleName()))
+            steps.add(new VmEvent.LoserEnded(now.at(), right, WireNames.of(input.getClass())))
                     .act(new VmAction.Release(right.server(), right.epoch()));
         }
         if (steps.state() instanceof Stopped stopped

@@ -11,6 +11,7 @@ import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmHistory;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.WireNames;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -87,6 +88,6 @@ final class VmSteps {
     /** Late or repeated news: the state says what is waited for, and this is not it. */
     static Decision<VmEvent, VmAction> ignoredNews(String waitingFor, VmInput input) {
         return new Ignored<>(
-                input.getClass().getSimpleName() + " has no effect while " + waitingFor);
+                WireNames.of(input.getClass()) + " has no effect while " + waitingFor);
     }
 }

@@ -1,0 +1,48 @@
+package dev.belay.input;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.belay.http.Json;
+import dev.belay.model.WireName;
+import dev.belay.qemu.host.StoredJson;
+import java.io.IOException;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+class MappersTest {
+    /** One component's Java name is another's wire name, and one looks like a getter. */
+    private record Renamed(
+            @WireName("z") String a,
+            String unchanged,
+            @WireName("a") String b,
+            @WireName("on") boolean isEnabled) {}
+
+    @JsonIgnoreProperties("z")
+    private interface HidingMixIn {}
+
+    private static final Renamed VALUE = new Renamed("1", "2", "3", true);
+
+    static Stream<ObjectMapper> mappers() {
+        return Stream.of(Mappers.PLAIN, Json.MAPPER, StoredJson.MAPPER);
+    }
+
+    @ParameterizedTest
+    @MethodSource("mappers")
+    void writesAndReadsWireNamesInDeclaredOrder(ObjectMapper mapper) throws IOException {
+        var json = "{'z':'1','unchanged':'2','a':'3','on':true}".replace('\'', '"');
+
+        assertThat(mapper.writeValueAsString(VALUE)).isEqualToIgnoringWhitespace(json);
+        assertThat(mapper.readValue(json, Renamed.class)).isEqualTo(VALUE);
+    }
+
+    @Test
+    void mixInHidesComponentByWireName() throws IOException {
+        var mapper = Mappers.componentsOnly().addMixIn(Renamed.class, HidingMixIn.class).build();
+
+        assertThat(mapper.writeValueAsString(VALUE)).doesNotContain("1").contains("2", "3");
+    }
+}

@@ -1,0 +1,62 @@
+package dev.belay.persistence.kryo;
+
+import com.esotericsoftware.kryo.Kryo;
+import com.esotericsoftware.kryo.Serializer;
+import com.esotericsoftware.kryo.io.Input;
+import com.esotericsoftware.kryo.io.Output;
+
+/**
+ * Writes a record's components in the alphabetical order of their wire names. The format is that of
+ * Kryo's own record serializer, which can only sort by Java name.
+ */
+final class SortedRecordSerializer extends Serializer<Object> {
+    static final SortedRecordSerializer INSTANCE = new SortedRecordSerializer();
+
+    private SortedRecordSerializer() {
+        super(false, true);
+    }
+
+    @Override
+    public void write(Kryo kryo, Output out, Object record) {
+        var layout = RecordLayout.of(record.getClass());
+        writeComponents(kryo, out, layout, layout.sortedPositions(), record);
+    }
+
+    @Override
+    public Object read(Kryo kryo, Input in, Class<?> type) {
+        var layout = RecordLayout.of(type);
+        var values = new Object[layout.size()];
+        return readComponents(kryo, in, layout, layout.sortedPositions(), values);
+    }
+
+    static void writeComponents(
+            Kryo kryo, Output out, RecordLayout layout, int[] positions, Object record) {
+        var values = layout.values(record);
+        for (int k : positions) {
+            var type = layout.type(k);
+            if (type.isPrimitive()) {
+                kryo.writeObject(out, values[k]);
+            } else if (kryo.isFinal(type)) {
+                kryo.writeObjectOrNull(out, values[k], type);
+            } else {
+                kryo.writeClassAndObject(out, values[k]);
+            }
+        }
+    }
+
+    /** Reads into {@code values}, which holds the defaults for all other positions. */
+    static Object readComponents(
+            Kryo kryo, Input in, RecordLayout layout, int[] positions, Object[] values) {
+        for (int k : positions) {
+            var type = layout.type(k);
+            if (type.isPrimitive()) {
+                values[k] = kryo.readObject(in, type);
+            } else if (kryo.isFinal(type)) {
+                values[k] = kryo.readObjectOrNull(in, type);
+            } else {
+                values[k] = kryo.readClassAndObject(in);
+            }
+        }
+        return layout.create(values);
+    }
+}
