@@ -17,6 +17,7 @@ import dev.belay.decision.image.ImageInput;
 import dev.belay.decision.membership.MembershipInput;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.model.Incarnation;
+import dev.belay.model.JournalEvent;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.ServerName;
 import dev.belay.model.WireNames;
@@ -80,6 +81,11 @@ class WireNamesTest {
         assertThat(Stream.concat(missing("- ", golden, lines), missing("+ ", lines, golden)))
                 .as("changes to %s; see docs/developer/wire-names.md", GOLDEN)
                 .isEmpty();
+    }
+
+    @Test
+    void everyStoredEventHasATime() {
+        assertThat(kryo.events()).isNotEmpty().allMatch(JournalEvent.class::isAssignableFrom);
     }
 
     private static Stream<String> missing(String sign, List<String> expected, List<String> actual) {

@@ -36,6 +36,7 @@ import dev.belay.os.BootClock;
 import dev.belay.os.PauseWatch;
 import dev.belay.os.PeriodicTask;
 import dev.belay.os.Waiting;
+import dev.belay.persistence.kryo.KryoSerializer;
 import dev.belay.persistence.kryo.VersionSetup;
 import dev.belay.persistence.raft.JournalExtension;
 import dev.belay.persistence.raft.JournalSettings;
@@ -352,6 +353,7 @@ public final class RunningNode {
                         ActorSystemSetup.create(
                                 BootstrapSetup.create(settings.pekko()),
                                 new JournalSetup(journal),
+                                KryoSerializer.setup(),
                                 new VersionSetup(journal::version),
                                 new ReturningServers(),
                                 new VmsHere(settings.directory(), model, journal::hearsQuorum)));

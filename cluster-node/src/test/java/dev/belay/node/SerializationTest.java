@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.pekko.actor.ActorSystem;
+import org.apache.pekko.actor.BootstrapSetup;
 import org.apache.pekko.serialization.SerializationExtension;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -39,7 +40,7 @@ class SerializationTest {
                                 pekko.coordinated-shutdown.exit-jvm = off
                                 """)
                         .withFallback(NodeSettings.load(file).pekko());
-        var system = ActorSystem.create("bindings", config);
+        var system = ActorSystem.create("bindings", BootstrapSetup.create(config).and(KryoSerializer.setup()));
         try {
             var serialization = SerializationExtension.get(system);
 
@@ -60,9 +61,9 @@ class SerializationTest {
                         Proxy.newProxyInstance(
                                 SerializationTest.class.getClassLoader(),
                                 new Class<?>[] {KryoTypes.Registry.class},
-                                (_, method, values) -> {
-                                    if (List.of("persisted", "message")
-                                            .contains(method.getName())) {
+                                (_, _, values) -> {
+                                    // Only these registrations have an ID and a manifest.
+                                    if (values[1] instanceof String) {
                                         found.add((Class<?>) values[2]);
                                     }
                                     return null;

@@ -1,12 +1,11 @@
 package dev.belay.decision.access;
 
 import dev.belay.decision.access.Accounts.Pass;
+import dev.belay.model.JournalEvent;
 import java.time.Instant;
 
 /** What happened to the accounts, as stored for ever. */
-public sealed interface AccessEvent {
-    Instant at();
-
+public sealed interface AccessEvent extends JournalEvent {
     /**
      * @param invitation lets them choose a password, once
      */

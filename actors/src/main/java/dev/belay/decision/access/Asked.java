@@ -1,5 +1,6 @@
 package dev.belay.decision.access;
 
+import dev.belay.model.JournalEvent;
 import java.time.Instant;
 
 /**
@@ -11,4 +12,4 @@ import java.time.Instant;
  * @param with by which login or token they were let in; empty: they needed none
  * @param what kind of request it was
  */
-public record Asked(Instant at, String who, String from, String with, String what) {}
+public record Asked(Instant at, String who, String from, String with, String what) implements JournalEvent {}

@@ -1,6 +1,7 @@
 package dev.belay.decision.access;
 
 import dev.belay.decision.Decision;
+import dev.belay.model.JournalEvent;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -20,7 +21,7 @@ public record RevokedSessions(List<TokenSession> sessions) {
 
     public record RevokeSession(TokenSession session) {}
 
-    public record SessionRevoked(Instant at, TokenSession session) {}
+    public record SessionRevoked(Instant at, TokenSession session) implements JournalEvent {}
 
     public RevokedSessions {
         sessions = List.copyOf(sessions);

@@ -5,6 +5,7 @@ import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Decision.Rejected;
+import dev.belay.model.JournalEvent;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -38,9 +39,7 @@ public record BackupLocks(List<BackupLocked> held) {
     public record UnlockBackup(String id) implements Input {}
 
     /** A change of the locks. */
-    public sealed interface Event {
-        Instant at();
-
+    public sealed interface Event extends JournalEvent {
         String id();
     }
 

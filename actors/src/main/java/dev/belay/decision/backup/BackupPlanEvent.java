@@ -2,15 +2,14 @@ package dev.belay.decision.backup;
 
 import dev.belay.decision.backup.BackupPlan.BackupTry;
 import dev.belay.decision.backup.BackupPlan.Daily;
+import dev.belay.model.JournalEvent;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
 import java.time.Instant;
 import java.util.Optional;
 
 /** What happened to daily backups, as stored for ever. */
-public sealed interface BackupPlanEvent {
-    Instant at();
-
+public sealed interface BackupPlanEvent extends JournalEvent {
     /**
      * Somebody wants backups of a VM.
      *

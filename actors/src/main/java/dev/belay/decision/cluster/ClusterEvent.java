@@ -1,12 +1,11 @@
 package dev.belay.decision.cluster;
 
+import dev.belay.model.JournalEvent;
 import dev.belay.model.LeaseTerms;
 import java.time.Instant;
 
 /** What happened to the cluster as a whole, as stored for ever. */
-public sealed interface ClusterEvent {
-    Instant at();
-
+public sealed interface ClusterEvent extends JournalEvent {
     /**
      * @param number counts from 1
      */

@@ -1,13 +1,12 @@
 package dev.belay.decision.encryption;
 
 import dev.belay.decision.encryption.Encryption.NodeKey;
+import dev.belay.model.JournalEvent;
 import dev.belay.model.ServerName;
 import java.time.Instant;
 
 /** What happened to the encryption of what nodes say to each other, as stored for ever. */
-public sealed interface EncryptionEvent {
-    Instant at();
-
+public sealed interface EncryptionEvent extends JournalEvent {
     /**
      * Somebody has chosen how nodes speak.
      *

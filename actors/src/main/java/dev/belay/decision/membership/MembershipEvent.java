@@ -1,15 +1,14 @@
 package dev.belay.decision.membership;
 
 import dev.belay.decision.membership.MemberList.Member;
+import dev.belay.model.JournalEvent;
 import dev.belay.model.ServerName;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
 /** What happened to the list of a cluster's nodes, as stored for ever. */
-public sealed interface MembershipEvent {
-    Instant at();
-
+public sealed interface MembershipEvent extends JournalEvent {
     record ClusterFounded(Instant at, Member founder) implements MembershipEvent {}
 
     /**

@@ -8,6 +8,7 @@ import dev.belay.decision.server.ServerState.Server;
 import dev.belay.model.Epoch;
 import dev.belay.model.GuardedEvent;
 import dev.belay.model.Incarnation;
+import dev.belay.model.JournalEvent;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.ServerName;
@@ -17,9 +18,7 @@ import java.util.List;
 import java.util.Map;
 
 /** What happened to one server, as stored for ever. */
-public sealed interface ServerEvent {
-    Instant at();
-
+public sealed interface ServerEvent extends JournalEvent {
     record ServerAdmitted(Instant at, Server server) implements ServerEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {

@@ -3,19 +3,8 @@ package dev.belay.feature.status;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cluster.JournalFeed.Entry;
-import dev.belay.decision.access.AccessEvent;
-import dev.belay.decision.access.Asked;
-import dev.belay.decision.access.RevokedSessions.SessionRevoked;
-import dev.belay.decision.backup.BackupLocks;
-import dev.belay.decision.backup.BackupPlanEvent;
-import dev.belay.decision.cluster.ClusterEvent;
-import dev.belay.decision.drill.plan.DrillPlanEvent;
-import dev.belay.decision.encryption.EncryptionEvent;
-import dev.belay.decision.image.ImageEvent;
-import dev.belay.decision.membership.MembershipEvent;
-import dev.belay.decision.server.ServerEvent;
-import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.http.Json;
+import dev.belay.model.JournalEvent;
 import dev.belay.model.WireNames;
 import java.time.Instant;
 import java.util.Optional;
@@ -60,21 +49,7 @@ public record EventView(
     }
 
     private static Optional<Instant> at(Object event) {
-        return switch (event) {
-            case VmEvent e -> Optional.of(e.at());
-            case ServerEvent e -> Optional.of(e.at());
-            case ClusterEvent e -> Optional.of(e.at());
-            case MembershipEvent e -> Optional.of(e.at());
-            case AccessEvent e -> Optional.of(e.at());
-            case SessionRevoked e -> Optional.of(e.at());
-            case Asked e -> Optional.of(e.at());
-            case EncryptionEvent e -> Optional.of(e.at());
-            case ImageEvent e -> Optional.of(e.at());
-            case DrillPlanEvent e -> Optional.of(e.at());
-            case BackupLocks.Event e -> Optional.of(e.at());
-            case BackupPlanEvent e -> Optional.of(e.at());
-            case Object _ -> Optional.empty();
-        };
+        return event instanceof JournalEvent stored ? Optional.of(stored.at()) : Optional.empty();
     }
 
     private static ObjectNode body(Object event) {

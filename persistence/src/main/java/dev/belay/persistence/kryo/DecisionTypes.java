@@ -1,5 +1,7 @@
 package dev.belay.persistence.kryo;
 
+import static dev.belay.persistence.kryo.KryoTypes.since;
+
 import dev.belay.decision.Component;
 import dev.belay.decision.CopyStage;
 import dev.belay.decision.Decision;
@@ -137,34 +139,22 @@ public final class DecisionTypes implements KryoTypes {
         registry.persisted(302, "cluster.LeaseTermsSet/1", ClusterEvent.LeaseTermsSet.class);
         registry.persisted(310, "cluster.state.Armed/2", ClusterState.Armed.class);
         registry.persisted(311, "cluster.state.Disarmed/2", ClusterState.Disarmed.class);
-        registry.part(303, MemberList.Member.class);
-        registry.part(304, MemberList.Invitation.class);
-        registry.persisted(305, "cluster.ClusterFounded/1", MembershipEvent.ClusterFounded.class);
-        registry.persisted(306, "cluster.TokenMade/1", MembershipEvent.TokenMade.class);
-        registry.persisted(307, "cluster.NodeAdded/1", MembershipEvent.NodeAdded.class);
-        registry.persisted(308, "cluster.NodeRemoved/1", MembershipEvent.NodeRemoved.class);
-        registry.persisted(309, "cluster.VotersChosen/1", MembershipEvent.VotersChosen.class);
-        registry.persisted(312, "cluster.state.Roster/1", MemberList.class);
-        registry.part(413, MembershipInput.Establish.class);
-        registry.part(414, MembershipInput.Invite.class);
-        registry.part(415, MembershipInput.Enter.class);
-        registry.part(416, MembershipInput.Remove.class);
-        registry.part(417, MembershipInput.Choose.class);
-        registry.since(
-                2,
-                MemberList.Member.class,
-                MemberList.Invitation.class,
-                MembershipEvent.ClusterFounded.class,
-                MembershipEvent.TokenMade.class,
-                MembershipEvent.NodeAdded.class,
-                MembershipEvent.NodeRemoved.class,
-                MembershipEvent.VotersChosen.class,
-                MemberList.class,
-                MembershipInput.Establish.class,
-                MembershipInput.Invite.class,
-                MembershipInput.Enter.class,
-                MembershipInput.Remove.class,
-                MembershipInput.Choose.class);
+        registry.part(303, MemberList.Member.class, since(2));
+        registry.part(304, MemberList.Invitation.class, since(2));
+        registry.persisted(
+                305, "cluster.ClusterFounded/1", MembershipEvent.ClusterFounded.class, since(2));
+        registry.persisted(306, "cluster.TokenMade/1", MembershipEvent.TokenMade.class, since(2));
+        registry.persisted(307, "cluster.NodeAdded/1", MembershipEvent.NodeAdded.class, since(2));
+        registry.persisted(
+                308, "cluster.NodeRemoved/1", MembershipEvent.NodeRemoved.class, since(2));
+        registry.persisted(
+                309, "cluster.VotersChosen/1", MembershipEvent.VotersChosen.class, since(2));
+        registry.persisted(312, "cluster.state.Roster/1", MemberList.class, since(2));
+        registry.part(413, MembershipInput.Establish.class, since(2));
+        registry.part(414, MembershipInput.Invite.class, since(2));
+        registry.part(415, MembershipInput.Enter.class, since(2));
+        registry.part(416, MembershipInput.Remove.class, since(2));
+        registry.part(417, MembershipInput.Choose.class, since(2));
         registry.part(410, ClusterInput.Disarm.class);
         registry.part(411, ClusterInput.Arm.class);
         encryptionTypes(registry);
@@ -174,194 +164,111 @@ public final class DecisionTypes implements KryoTypes {
     }
 
     private static void backupTypes(Registry registry) {
-        registry.part(480, BackupPlan.class);
-        registry.part(481, BackupPlan.Daily.class);
-        registry.part(482, BackupPlan.BackupTry.class);
-        registry.persisted(483, "cluster.BackupsPlanned/1", BackupPlanEvent.BackupsPlanned.class);
-        registry.persisted(484, "cluster.BackupTried/1", BackupPlanEvent.BackupTried.class);
-        registry.persisted(485, "cluster.state.BackupPlans/1", BackupPlans.class);
-        registry.part(486, BackupPlanInput.PlanBackups.class);
-        registry.part(487, BackupPlanInput.TellBackup.class);
-        registry.persisted(488, "cluster.BackupStored/1", BackupPlanEvent.BackupStored.class);
-        registry.part(489, BackupPlanInput.RecordBackup.class);
-        registry.since(3, BackupPlanEvent.BackupStored.class, BackupPlanInput.RecordBackup.class);
-        registry.since(
-                2,
-                BackupPlan.class,
-                BackupPlan.Daily.class,
-                BackupPlan.BackupTry.class,
-                BackupPlanEvent.BackupsPlanned.class,
-                BackupPlanEvent.BackupTried.class,
-                BackupPlans.class,
-                BackupPlanInput.PlanBackups.class,
-                BackupPlanInput.TellBackup.class);
+        registry.part(480, BackupPlan.class, since(2));
+        registry.part(481, BackupPlan.Daily.class, since(2));
+        registry.part(482, BackupPlan.BackupTry.class, since(2));
+        registry.persisted(
+                483, "cluster.BackupsPlanned/1", BackupPlanEvent.BackupsPlanned.class, since(2));
+        registry.persisted(
+                484, "cluster.BackupTried/1", BackupPlanEvent.BackupTried.class, since(2));
+        registry.persisted(485, "cluster.state.BackupPlans/1", BackupPlans.class, since(2));
+        registry.part(486, BackupPlanInput.PlanBackups.class, since(2));
+        registry.part(487, BackupPlanInput.TellBackup.class, since(2));
+        registry.persisted(
+                488, "cluster.BackupStored/1", BackupPlanEvent.BackupStored.class, since(3));
+        registry.part(489, BackupPlanInput.RecordBackup.class, since(3));
     }
 
     private static void imageTypes(Registry registry) {
-        registry.persisted(490, "cluster.ImageAdded/1", ImageEvent.ImageAdded.class);
-        registry.persisted(491, "cluster.ImageRemoved/1", ImageEvent.ImageRemoved.class);
-        registry.persisted(492, "cluster.state.Images/1", Images.class);
-        registry.part(493, ImageInput.AddImage.class);
-        registry.part(494, ImageInput.RemoveImage.class);
-        registry.since(
-                2,
-                ImageEvent.ImageAdded.class,
-                ImageEvent.ImageRemoved.class,
-                Images.class,
-                ImageInput.AddImage.class,
-                ImageInput.RemoveImage.class);
+        registry.persisted(490, "cluster.ImageAdded/1", ImageEvent.ImageAdded.class, since(2));
+        registry.persisted(491, "cluster.ImageRemoved/1", ImageEvent.ImageRemoved.class, since(2));
+        registry.persisted(492, "cluster.state.Images/1", Images.class, since(2));
+        registry.part(493, ImageInput.AddImage.class, since(2));
+        registry.part(494, ImageInput.RemoveImage.class, since(2));
     }
 
     private static void drillTypes(Registry registry) {
-        registry.part(313, DrillPlan.TimeOfDay.class);
-        registry.part(314, DrillPlan.Held.class);
-        registry.part(315, DrillPlan.Course.class);
-        registry.persisted(316, "cluster.DrillsPlanned/1", DrillPlanEvent.DrillsPlanned.class);
-        registry.persisted(317, "cluster.DrillBegan/1", DrillPlanEvent.DrillBegan.class);
-        registry.persisted(318, "cluster.DrillEnded/1", DrillPlanEvent.DrillEnded.class);
-        registry.persisted(319, "cluster.state.DrillPlan/1", DrillPlan.class);
-        registry.part(325, DrillPlanInput.PlanDrills.class);
-        registry.part(326, DrillPlanInput.BeginDrill.class);
-        registry.part(327, DrillPlanInput.TellDrill.class);
-        registry.since(
-                2,
-                DrillPlan.TimeOfDay.class,
-                DrillPlan.Held.class,
-                DrillPlan.Course.class,
-                DrillPlanEvent.DrillsPlanned.class,
-                DrillPlanEvent.DrillBegan.class,
-                DrillPlanEvent.DrillEnded.class,
-                DrillPlan.class,
-                DrillPlanInput.PlanDrills.class,
-                DrillPlanInput.BeginDrill.class,
-                DrillPlanInput.TellDrill.class);
+        registry.part(313, DrillPlan.TimeOfDay.class, since(2));
+        registry.part(314, DrillPlan.Held.class, since(2));
+        registry.part(315, DrillPlan.Course.class, since(2));
+        registry.persisted(
+                316, "cluster.DrillsPlanned/1", DrillPlanEvent.DrillsPlanned.class, since(2));
+        registry.persisted(317, "cluster.DrillBegan/1", DrillPlanEvent.DrillBegan.class, since(2));
+        registry.persisted(318, "cluster.DrillEnded/1", DrillPlanEvent.DrillEnded.class, since(2));
+        registry.persisted(319, "cluster.state.DrillPlan/1", DrillPlan.class, since(2));
+        registry.part(325, DrillPlanInput.PlanDrills.class, since(2));
+        registry.part(326, DrillPlanInput.BeginDrill.class, since(2));
+        registry.part(327, DrillPlanInput.TellDrill.class, since(2));
     }
 
     private static void encryptionTypes(Registry registry) {
-        registry.part(390, Encryption.NodeKey.class);
+        registry.part(390, Encryption.NodeKey.class, since(2));
         registry.persisted(
-                391, "cluster.EncryptionChosen/1", EncryptionEvent.EncryptionChosen.class);
-        registry.persisted(392, "cluster.NodeKeyTold/1", EncryptionEvent.NodeKeyTold.class);
-        registry.persisted(393, "cluster.PortsClosed/1", EncryptionEvent.PortsClosed.class);
-        registry.persisted(394, "cluster.state.Encryption/1", Encryption.class);
-        registry.part(395, EncryptionInput.Choose.class);
-        registry.part(396, EncryptionInput.Begin.class);
-        registry.part(397, EncryptionInput.Tell.class);
-        registry.part(398, EncryptionInput.Close.class);
-        registry.part(399, EncryptionInput.ForgetKey.class);
+                391, "cluster.EncryptionChosen/1", EncryptionEvent.EncryptionChosen.class, since(2));
         registry.persisted(
-                389, "cluster.NodeKeyForgotten/1", EncryptionEvent.NodeKeyForgotten.class);
-        registry.persisted(388, "cluster.KeyRenewalAsked/1", EncryptionEvent.KeyRenewalAsked.class);
-        registry.part(387, EncryptionInput.RenewKey.class);
-        registry.part(379, EncryptionInput.Admit.class);
-        registry.since(
-                2,
-                EncryptionEvent.KeyRenewalAsked.class,
-                EncryptionInput.RenewKey.class,
-                EncryptionInput.Admit.class,
-                Encryption.NodeKey.class,
-                EncryptionEvent.EncryptionChosen.class,
-                EncryptionEvent.NodeKeyTold.class,
-                EncryptionEvent.PortsClosed.class,
-                Encryption.class,
-                EncryptionInput.Choose.class,
-                EncryptionInput.Begin.class,
-                EncryptionInput.Tell.class,
-                EncryptionInput.Close.class,
-                EncryptionInput.ForgetKey.class,
-                EncryptionEvent.NodeKeyForgotten.class);
+                392, "cluster.NodeKeyTold/1", EncryptionEvent.NodeKeyTold.class, since(2));
+        registry.persisted(
+                393, "cluster.PortsClosed/1", EncryptionEvent.PortsClosed.class, since(2));
+        registry.persisted(394, "cluster.state.Encryption/1", Encryption.class, since(2));
+        registry.part(395, EncryptionInput.Choose.class, since(2));
+        registry.part(396, EncryptionInput.Begin.class, since(2));
+        registry.part(397, EncryptionInput.Tell.class, since(2));
+        registry.part(398, EncryptionInput.Close.class, since(2));
+        registry.part(399, EncryptionInput.ForgetKey.class, since(2));
+        registry.persisted(
+                389, "cluster.NodeKeyForgotten/1", EncryptionEvent.NodeKeyForgotten.class, since(2));
+        registry.persisted(
+                388, "cluster.KeyRenewalAsked/1", EncryptionEvent.KeyRenewalAsked.class, since(2));
+        registry.part(387, EncryptionInput.RenewKey.class, since(2));
+        registry.part(379, EncryptionInput.Admit.class, since(2));
     }
 
     private static void sessionTypes(Registry registry) {
-        registry.part(356, TokenSession.class);
-        registry.part(357, RevokeSession.class);
-        registry.persisted(358, "access.SessionRevoked/1", SessionRevoked.class);
-        registry.persisted(359, "access.state.RevokedSessions/1", RevokedSessions.class);
-        registry.since(
-                4,
-                TokenSession.class,
-                RevokeSession.class,
-                SessionRevoked.class,
-                RevokedSessions.class);
+        registry.part(356, TokenSession.class, since(4));
+        registry.part(357, RevokeSession.class, since(4));
+        registry.persisted(358, "access.SessionRevoked/1", SessionRevoked.class, since(4));
+        registry.persisted(359, "access.state.RevokedSessions/1", RevokedSessions.class, since(4));
     }
 
     private static void accessTypes(Registry registry) {
-        registry.part(360, Role.class);
-        registry.part(361, Allowance.class);
-        registry.part(362, Secret.class);
-        registry.part(363, Accounts.Pass.class);
-        registry.part(364, Accounts.User.class);
-        registry.part(365, Accounts.Token.class);
-        registry.persisted(366, "access.state.Accounts/1", Accounts.class);
-        registry.persisted(370, "access.UserAdded/1", AccessEvent.UserAdded.class);
-        registry.persisted(371, "access.PasswordSet/1", AccessEvent.PasswordSet.class);
-        registry.persisted(372, "access.LoggedIn/1", AccessEvent.LoggedIn.class);
-        registry.persisted(373, "access.UserRemoved/1", AccessEvent.UserRemoved.class);
-        registry.persisted(374, "access.TokenIssued/1", AccessEvent.TokenIssued.class);
-        registry.persisted(375, "access.TokenRemoved/1", AccessEvent.TokenRemoved.class);
-        registry.persisted(376, "access.LoggedOut/1", AccessEvent.LoggedOut.class);
-        registry.persisted(377, "access.Asked/1", Asked.class);
-        registry.part(380, AccessInput.AddUser.class);
-        registry.part(381, AccessInput.RemoveUser.class);
-        registry.part(382, AccessInput.ChoosePassword.class);
-        registry.part(383, AccessInput.LogIn.class);
-        registry.part(384, AccessInput.IssueToken.class);
-        registry.part(385, AccessInput.RemoveToken.class);
-        registry.part(386, AccessInput.LogOut.class);
-        registry.part(367, AccessInput.ResetPassword.class);
-        registry.part(368, AccessInput.ChangePassword.class);
-        registry.since(3, AccessInput.ResetPassword.class, AccessInput.ChangePassword.class);
-        registry.since(
-                2,
-                Role.class,
-                Allowance.class,
-                Secret.class,
-                Accounts.Pass.class,
-                Accounts.User.class,
-                Accounts.Token.class,
-                Accounts.class,
-                Asked.class,
-                AccessEvent.UserAdded.class,
-                AccessEvent.PasswordSet.class,
-                AccessEvent.LoggedIn.class,
-                AccessEvent.LoggedOut.class,
-                AccessEvent.UserRemoved.class,
-                AccessEvent.TokenIssued.class,
-                AccessEvent.TokenRemoved.class,
-                AccessInput.AddUser.class,
-                AccessInput.RemoveUser.class,
-                AccessInput.ChoosePassword.class,
-                AccessInput.LogIn.class,
-                AccessInput.LogOut.class,
-                AccessInput.IssueToken.class,
-                AccessInput.RemoveToken.class);
+        registry.part(360, Role.class, since(2));
+        registry.part(361, Allowance.class, since(2));
+        registry.part(362, Secret.class, since(2));
+        registry.part(363, Accounts.Pass.class, since(2));
+        registry.part(364, Accounts.User.class, since(2));
+        registry.part(365, Accounts.Token.class, since(2));
+        registry.persisted(366, "access.state.Accounts/1", Accounts.class, since(2));
+        registry.persisted(370, "access.UserAdded/1", AccessEvent.UserAdded.class, since(2));
+        registry.persisted(371, "access.PasswordSet/1", AccessEvent.PasswordSet.class, since(2));
+        registry.persisted(372, "access.LoggedIn/1", AccessEvent.LoggedIn.class, since(2));
+        registry.persisted(373, "access.UserRemoved/1", AccessEvent.UserRemoved.class, since(2));
+        registry.persisted(374, "access.TokenIssued/1", AccessEvent.TokenIssued.class, since(2));
+        registry.persisted(375, "access.TokenRemoved/1", AccessEvent.TokenRemoved.class, since(2));
+        registry.persisted(376, "access.LoggedOut/1", AccessEvent.LoggedOut.class, since(2));
+        registry.persisted(377, "access.Asked/1", Asked.class, since(2));
+        registry.part(380, AccessInput.AddUser.class, since(2));
+        registry.part(381, AccessInput.RemoveUser.class, since(2));
+        registry.part(382, AccessInput.ChoosePassword.class, since(2));
+        registry.part(383, AccessInput.LogIn.class, since(2));
+        registry.part(384, AccessInput.IssueToken.class, since(2));
+        registry.part(385, AccessInput.RemoveToken.class, since(2));
+        registry.part(386, AccessInput.LogOut.class, since(2));
+        registry.part(367, AccessInput.ResetPassword.class, since(3));
+        registry.part(368, AccessInput.ChangePassword.class, since(3));
     }
 
     private static void vmEvents(Registry registry) {
         holdingVm(registry, 260, "vm.VmCreated", 2, VmEvent.VmCreated.class);
         registry.persisted(261, "vm.DesireChanged/1", VmEvent.DesireChanged.class);
-        registry.persisted(256, "vm.MoveAsked/1", VmEvent.MoveAsked.class);
-        registry.since(2, VmEvent.MoveAsked.class);
-        registry.persisted(330, "vm.RevertRequested/1", VmEvent.RevertRequested.class);
-        registry.persisted(331, "vm.VmReverted/1", VmEvent.VmReverted.class);
-        registry.persisted(332, "vm.DiskGrowthBegan/1", VmEvent.DiskGrowthBegan.class);
-        registry.persisted(333, "vm.DiskGrowthEnded/1", VmEvent.DiskGrowthEnded.class);
-        registry.since(
-                3,
-                VmEvent.RevertRequested.class,
-                VmEvent.VmReverted.class,
-                VmEvent.DiskGrowthBegan.class,
-                VmEvent.DiskGrowthEnded.class);
-        registry.part(830, DiskJob.class);
-        registry.part(831, DiskJob.Kind.class);
-        registry.persisted(832, "vm.DiskJobBegan/1", VmEvent.DiskJobBegan.class);
-        registry.persisted(833, "vm.DiskJobEnded/1", VmEvent.DiskJobEnded.class);
-        registry.since(
-                4,
-                DiskJob.class,
-                DiskJob.Kind.class,
-                VmEvent.DiskJobBegan.class,
-                VmEvent.DiskJobEnded.class);
+        registry.persisted(256, "vm.MoveAsked/1", VmEvent.MoveAsked.class, since(2));
+        registry.persisted(330, "vm.RevertRequested/1", VmEvent.RevertRequested.class, since(3));
+        registry.persisted(331, "vm.VmReverted/1", VmEvent.VmReverted.class, since(3));
+        registry.persisted(332, "vm.DiskGrowthBegan/1", VmEvent.DiskGrowthBegan.class, since(3));
+        registry.persisted(333, "vm.DiskGrowthEnded/1", VmEvent.DiskGrowthEnded.class, since(3));
+        registry.part(830, DiskJob.class, since(4));
+        registry.part(831, DiskJob.Kind.class, since(4));
+        registry.persisted(832, "vm.DiskJobBegan/1", VmEvent.DiskJobBegan.class, since(4));
+        registry.persisted(833, "vm.DiskJobEnded/1", VmEvent.DiskJobEnded.class, since(4));
         registry.persisted(262, "vm.PlacementTried/1", VmEvent.PlacementTried.class);
         registry.persisted(263, "vm.NoServerFound/1", VmEvent.NoServerFound.class);
         registry.persisted(264, "vm.RightGranted/1", VmEvent.RightGranted.class);
@@ -477,8 +384,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.part(412, dev.belay.decision.server.ServerInput.LacksTold.class);
         registry.part(420, VmInput.Create.class);
         registry.part(421, VmInput.Start.class);
-        registry.part(499, VmInput.StartFromCd.class);
-        registry.since(4, VmInput.StartFromCd.class);
+        registry.part(499, VmInput.StartFromCd.class, since(4));
         registry.part(422, VmInput.Stop.class);
         registry.part(423, VmInput.Delete.class);
         registry.part(424, VmInput.Reserved.class);
@@ -508,8 +414,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.part(460, VmInput.CreateWithDisks.class);
         registry.part(461, VmInput.Change.class);
         registry.part(462, VmInput.Left.class);
-        registry.part(463, VmInput.Move.class);
-        registry.since(2, VmInput.Move.class);
+        registry.part(463, VmInput.Move.class, since(2));
         registry.part(450, VmAction.StartReplica.class);
         registry.part(451, VmAction.StopReplica.class);
         registry.part(452, VmAction.Confirm.class);
@@ -523,22 +428,13 @@ public final class DecisionTypes implements KryoTypes {
         registry.part(470, VmInput.GuestSwitchedOff.class);
         registry.part(471, VmInput.TroubleSeen.class);
         registry.part(472, VmAction.AskTrouble.class);
-        registry.part(473, VmAction.SetMedia.class);
-        registry.since(2, VmAction.SetMedia.class);
-        registry.part(474, Vm.Revert.class);
-        registry.part(475, VmInput.Revert.class);
-        registry.part(834, VmInput.HoldDisks.class);
-        registry.part(835, VmInput.DiskJobOver.class);
-        registry.part(836, VmAction.CheckDiskJob.class);
-        registry.since(
-                4, VmInput.HoldDisks.class, VmInput.DiskJobOver.class, VmAction.CheckDiskJob.class);
-        registry.part(476, VmInput.DisksGrown.class);
-        registry.part(477, VmAction.GrowDisks.class);
-        registry.since(
-                3,
-                Vm.Revert.class,
-                VmInput.Revert.class,
-                VmInput.DisksGrown.class,
-                VmAction.GrowDisks.class);
+        registry.part(473, VmAction.SetMedia.class, since(2));
+        registry.part(474, Vm.Revert.class, since(3));
+        registry.part(475, VmInput.Revert.class, since(3));
+        registry.part(834, VmInput.HoldDisks.class, since(4));
+        registry.part(835, VmInput.DiskJobOver.class, since(4));
+        registry.part(836, VmAction.CheckDiskJob.class, since(4));
+        registry.part(476, VmInput.DisksGrown.class, since(3));
+        registry.part(477, VmAction.GrowDisks.class, since(3));
     }
 }

@@ -9,6 +9,8 @@ import org.apache.pekko.actor.typed.ActorRefResolver;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.serialization.SerializationExtension;
+import org.apache.pekko.serialization.SerializationSetup;
+import org.apache.pekko.serialization.SerializerDetails;
 import org.apache.pekko.serialization.SerializerWithStringManifest;
 
 /**
@@ -19,6 +21,7 @@ public final class KryoSerializer extends SerializerWithStringManifest {
     /** Written beside each payload; must never change. */
     public static final int IDENTIFIER = 770_001;
 
+    private final TypeTable types;
     private final KryoCodec codec;
 
     /**
@@ -26,10 +29,11 @@ public final class KryoSerializer extends SerializerWithStringManifest {
      *     ids, manifests or classes collide
      */
     public KryoSerializer(ExtendedActorSystem system) {
+        types = TypeTable.of(contributors(system));
         // The resolver is asked for late: the typed system does not exist yet.
         codec =
                 new KryoCodec(
-                        TypeTable.of(contributors(system)),
+                        types,
                         () -> ActorRefResolver.get(Adapter.toTyped(system)),
                         system.dynamicAccess().classLoader(),
                         system.settings()
@@ -37,6 +41,15 @@ public final class KryoSerializer extends SerializerWithStringManifest {
                                 .get(VersionSetup.class)
                                 .map(VersionSetup::version)
                                 .orElse(() -> ClusterVersion.NEWEST));
+    }
+
+    /** Installs the serializer, and binds every registered event, snapshot and message to it. */
+    public static SerializationSetup setup() {
+        return SerializationSetup.create(system -> {
+            var serializer = new KryoSerializer(system);
+            var bound = serializer.types.topLevelTypes();
+            return List.of(SerializerDetails.create("belay-kryo", serializer, bound));
+        });
     }
 
     /** The codec of an actor system. */

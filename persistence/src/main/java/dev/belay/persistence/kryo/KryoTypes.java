@@ -15,6 +15,13 @@ import java.util.function.Function;
 public interface KryoTypes {
     void register(Registry registry);
 
+    /** The cluster version that introduced a type. It is neither stored nor sent before that. */
+    record Since(int version) {}
+
+    static Since since(int version) {
+        return new Since(version);
+    }
+
     /**
      * Takes the types. All are records or enums; of a sealed interface, register the records one by
      * one. Throws {@link IllegalArgumentException} for an id, manifest or class given twice.
@@ -29,6 +36,11 @@ public interface KryoTypes {
          */
         void persisted(int id, String manifest, Class<?> type);
 
+        default void persisted(int id, String manifest, Class<?> type, Since since) {
+            persisted(id, manifest, type);
+            since(since.version(), type);
+        }
+
         /**
          * A message between nodes, never stored.
          *
@@ -37,8 +49,19 @@ public interface KryoTypes {
          */
         void message(int id, String manifest, Class<?> type, OldPart<?>... parts);
 
+        default void message(
+                int id, String manifest, Class<?> type, Since since, OldPart<?>... parts) {
+            message(id, manifest, type, parts);
+            since(since.version(), type);
+        }
+
         /** A value inside of others. What is inside of a persisted one must not change either. */
         void part(int id, Class<?> type);
+
+        default void part(int id, Class<?> type, Since since) {
+            part(id, type);
+            since(since.version(), type);
+        }
 
         /**
          * A value inside of others that gets more components in later versions. New ones stand last

@@ -1,5 +1,7 @@
 package dev.belay.persistence.kryo;
 
+import static dev.belay.persistence.kryo.KryoTypes.since;
+
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupOrder;
 import dev.belay.decision.cluster.Outlook;
@@ -43,11 +45,9 @@ public final class MessageTypes implements KryoTypes {
         registry.message(530, "cluster.Request", ClusterEntity.Request.class);
         registry.message(531, "cluster.Offer", ClusterEntity.Offer.class);
         registry.message(532, "cluster.Agreed", ClusterEntity.Agreed.class);
-        holdingVm(registry, 507, "vm.Signed", VmEntity.Signed.class);
-        registry.message(523, "server.Signed", ServerEntity.Signed.class);
-        registry.message(529, "cluster.Signed", ClusterEntity.Signed.class);
-        registry.since(
-                2, VmEntity.Signed.class, ServerEntity.Signed.class, ClusterEntity.Signed.class);
+        registry.message(507, "vm.Signed", VmEntity.Signed.class, since(2), ReleasedVm.IN_FORMAT_2);
+        registry.message(523, "server.Signed", ServerEntity.Signed.class, since(2));
+        registry.message(529, "cluster.Signed", ClusterEntity.Signed.class, since(2));
         SingletonRequests.register(registry);
         holdingVm(registry, 535, "entity.Done", Reply.Done.class);
         registry.message(536, "entity.Refused", Reply.Refused.class);
@@ -60,26 +60,14 @@ public final class MessageTypes implements KryoTypes {
         registry.message(547, "node.PairAsks", PairMail.PairAsks.class);
         registry.message(548, "node.PairVouches", PairMail.PairVouches.class);
         registry.message(549, "node.PairRests", PairMail.PairRests.class);
-        registry.message(590, "pairs.Heard", PairHeartbeats.Heard.class);
-        registry.message(591, "pairs.Rests", PairHeartbeats.Rests.class);
-        registry.message(592, "pairs.Asks", PairHeartbeats.Asks.class);
-        registry.message(593, "pairs.Vouches", PairHeartbeats.Vouches.class);
-        registry.since(
-                2,
-                PairHeartbeats.Heard.class,
-                PairHeartbeats.Rests.class,
-                PairHeartbeats.Asks.class,
-                PairHeartbeats.Vouches.class);
-        registry.message(570, "drill.GetReady", DrillActor.GetReady.class);
-        registry.message(571, "drill.AskFree", DrillActor.AskFree.class);
-        registry.message(572, "drill.CutOff", DrillActor.CutOff.class);
-        registry.message(573, "drill.Consent", DrillActor.Consent.class);
-        registry.since(
-                2,
-                DrillActor.GetReady.class,
-                DrillActor.AskFree.class,
-                DrillActor.CutOff.class,
-                DrillActor.Consent.class);
+        registry.message(590, "pairs.Heard", PairHeartbeats.Heard.class, since(2));
+        registry.message(591, "pairs.Rests", PairHeartbeats.Rests.class, since(2));
+        registry.message(592, "pairs.Asks", PairHeartbeats.Asks.class, since(2));
+        registry.message(593, "pairs.Vouches", PairHeartbeats.Vouches.class, since(2));
+        registry.message(570, "drill.GetReady", DrillActor.GetReady.class, since(2));
+        registry.message(571, "drill.AskFree", DrillActor.AskFree.class, since(2));
+        registry.message(572, "drill.CutOff", DrillActor.CutOff.class, since(2));
+        registry.message(573, "drill.Consent", DrillActor.Consent.class, since(2));
         registry.part(995, Detour.class);
         registry.message(996, "detour.Ask", DetourActor.Ask.class);
         registry.message(997, "detour.Opened", DetourActor.Opened.class);
@@ -99,76 +87,38 @@ public final class MessageTypes implements KryoTypes {
         registry.message(556, "node.AskOutlook", ServerDesk.AskOutlook.class);
         registry.message(557, "node.OutlookTold", ServerDesk.OutlookTold.class);
         registry.part(558, Outlook.class);
-        registry.message(632, "node.ListTransfers", ServerDesk.ListTransfers.class);
-        registry.message(633, "node.TransfersListed", ServerDesk.TransfersListed.class);
-        registry.part(634, Transfer.class);
-        registry.since(
-                4,
-                ServerDesk.ListTransfers.class,
-                ServerDesk.TransfersListed.class,
-                Transfer.class);
-        registry.message(565, "node.OpenGuest", ServerDesk.OpenGuest.class);
-        registry.message(566, "node.GuestOpened", ServerDesk.GuestOpened.class);
+        registry.message(632, "node.ListTransfers", ServerDesk.ListTransfers.class, since(4));
+        registry.message(633, "node.TransfersListed", ServerDesk.TransfersListed.class, since(4));
+        registry.part(634, Transfer.class, since(4));
+        registry.message(565, "node.OpenGuest", ServerDesk.OpenGuest.class, since(2));
+        registry.message(566, "node.GuestOpened", ServerDesk.GuestOpened.class, since(2));
         registry.part(567, GuestDoor.class);
-        registry.message(568, "node.BackUp", ServerDesk.BackUp.class);
+        registry.message(568, "node.BackUp", ServerDesk.BackUp.class, since(2));
         registry.part(569, BackupOrder.class);
-        registry.message(611, "node.StartBackup", ServerDesk.StartBackup.class);
-        registry.part(612, BackupJob.class);
-        registry.part(613, BackupJob.InUse.class);
-        registry.part(614, BackupJob.Offline.class);
-        registry.part(615, BackupOptions.class);
-        registry.part(616, BackupContext.class);
-        registry.message(618, "node.VerifyDisks", ServerDesk.VerifyDisks.class);
-        registry.since(
-                3,
-                ServerDesk.VerifyDisks.class,
-                ServerDesk.StartBackup.class,
-                BackupJob.class,
-                BackupJob.InUse.class,
-                BackupJob.Offline.class,
-                BackupOptions.class,
-                BackupContext.class);
-        registry.message(620, "node.ListBackups", ServerDesk.ListBackups.class);
-        registry.message(621, "node.BackupsListed", ServerDesk.BackupsListed.class);
-        registry.message(622, "node.VerifyBackup", ServerDesk.VerifyBackup.class);
-        registry.message(623, "node.RemoveBackup", ServerDesk.RemoveBackup.class);
-        registry.message(624, "node.AskLoad", ServerDesk.AskLoad.class);
-        registry.message(625, "node.LoadTold", ServerDesk.LoadTold.class);
-        registry.message(626, "node.ListBridges", ServerDesk.ListBridges.class);
-        registry.message(627, "node.BridgesListed", ServerDesk.BridgesListed.class);
-        registry.part(628, ListedBackup.class);
-        registry.part(629, LoadSample.class);
-        registry.message(630, "node.AskStorage", ServerDesk.AskStorage.class);
-        registry.message(631, "node.StorageTold", ServerDesk.StorageTold.class);
-        registry.since(
-                3,
-                ServerDesk.AskStorage.class,
-                ServerDesk.StorageTold.class,
-                ServerDesk.ListBackups.class,
-                ServerDesk.BackupsListed.class,
-                ServerDesk.VerifyBackup.class,
-                ServerDesk.RemoveBackup.class,
-                ServerDesk.AskLoad.class,
-                ServerDesk.LoadTold.class,
-                ServerDesk.ListBridges.class,
-                ServerDesk.BridgesListed.class,
-                ListedBackup.class,
-                LoadSample.class);
-        registry.message(601, "node.ListImages", ServerDesk.ListImages.class);
-        registry.message(602, "node.ImagesListed", ServerDesk.ImagesListed.class);
-        registry.message(603, "node.OpenImage", ServerDesk.OpenImage.class);
-        registry.message(604, "node.AskClock", ServerDesk.AskClock.class);
-        registry.message(605, "node.ClockTold", ServerDesk.ClockTold.class);
-        registry.since(
-                2,
-                ServerDesk.AskClock.class,
-                ServerDesk.ClockTold.class,
-                ServerDesk.ListImages.class,
-                ServerDesk.ImagesListed.class,
-                ServerDesk.OpenImage.class,
-                ServerDesk.OpenGuest.class,
-                ServerDesk.GuestOpened.class,
-                ServerDesk.BackUp.class);
+        registry.message(611, "node.StartBackup", ServerDesk.StartBackup.class, since(3));
+        registry.part(612, BackupJob.class, since(3));
+        registry.part(613, BackupJob.InUse.class, since(3));
+        registry.part(614, BackupJob.Offline.class, since(3));
+        registry.part(615, BackupOptions.class, since(3));
+        registry.part(616, BackupContext.class, since(3));
+        registry.message(618, "node.VerifyDisks", ServerDesk.VerifyDisks.class, since(3));
+        registry.message(620, "node.ListBackups", ServerDesk.ListBackups.class, since(3));
+        registry.message(621, "node.BackupsListed", ServerDesk.BackupsListed.class, since(3));
+        registry.message(622, "node.VerifyBackup", ServerDesk.VerifyBackup.class, since(3));
+        registry.message(623, "node.RemoveBackup", ServerDesk.RemoveBackup.class, since(3));
+        registry.message(624, "node.AskLoad", ServerDesk.AskLoad.class, since(3));
+        registry.message(625, "node.LoadTold", ServerDesk.LoadTold.class, since(3));
+        registry.message(626, "node.ListBridges", ServerDesk.ListBridges.class, since(3));
+        registry.message(627, "node.BridgesListed", ServerDesk.BridgesListed.class, since(3));
+        registry.part(628, ListedBackup.class, since(3));
+        registry.part(629, LoadSample.class, since(3));
+        registry.message(630, "node.AskStorage", ServerDesk.AskStorage.class, since(3));
+        registry.message(631, "node.StorageTold", ServerDesk.StorageTold.class, since(3));
+        registry.message(601, "node.ListImages", ServerDesk.ListImages.class, since(2));
+        registry.message(602, "node.ImagesListed", ServerDesk.ImagesListed.class, since(2));
+        registry.message(603, "node.OpenImage", ServerDesk.OpenImage.class, since(2));
+        registry.message(604, "node.AskClock", ServerDesk.AskClock.class, since(2));
+        registry.message(605, "node.ClockTold", ServerDesk.ClockTold.class, since(2));
         registry.message(560, "node.ListDisks", ServerDesk.ListDisks.class);
         registry.message(561, "node.DisksListed", ServerDesk.DisksListed.class);
         registry.message(562, "node.RemoveDisk", ServerDesk.RemoveDisk.class);

@@ -1,5 +1,7 @@
 package dev.belay.persistence.kryo;
 
+import static dev.belay.persistence.kryo.KryoTypes.since;
+
 import dev.belay.model.Adopted;
 import dev.belay.model.CardModel;
 import dev.belay.model.CdromSpec;
@@ -62,9 +64,7 @@ public final class ModelTypes implements KryoTypes {
         registry.part(128, Adopted.class);
         registry.part(129, Adopted.Driver.class);
         registry.since(3, DiskBus.TPM);
-        registry.part(130, ClusterImage.class);
-        registry.since(2, ClusterImage.class);
-        registry.part(131, StoredBackup.class);
-        registry.since(3, StoredBackup.class);
+        registry.part(130, ClusterImage.class, since(2));
+        registry.part(131, StoredBackup.class, since(3));
     }
 }

@@ -1,5 +1,7 @@
 package dev.belay.persistence.kryo;
 
+import static dev.belay.persistence.kryo.KryoTypes.since;
+
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Asked;
 import dev.belay.decision.backup.BackupPlanInput;
@@ -25,11 +27,9 @@ final class SingletonRequests {
     record RequiredAuthor(Object input, Asked by, ActorRef<Reply<Object>> replyTo) {}
 
     static void register(KryoTypes.Registry registry) {
-        registry.message(617, "singleton.Request", Request.class);
-        registry.since(3, Request.class);
-        registry.part(533, OptionalAuthor.class);
-        registry.part(534, RequiredAuthor.class);
-        registry.since(2, OptionalAuthor.class, RequiredAuthor.class);
+        registry.message(617, "singleton.Request", Request.class, since(3));
+        registry.part(533, OptionalAuthor.class, since(2));
+        registry.part(534, RequiredAuthor.class, since(2));
         Map.of(
                         "cluster.Petition",
                         MembershipInput.class,

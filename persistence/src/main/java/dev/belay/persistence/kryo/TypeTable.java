@@ -130,6 +130,11 @@ final class TypeTable implements KryoTypes.Registry {
         persisted.add(manifest);
     }
 
+    /** Returns the types that are stored or sent on their own, not only inside others. */
+    List<Class<?>> topLevelTypes() {
+        return List.copyOf(manifests.keySet());
+    }
+
     Map<Integer, Class<?>> classes() {
         return classes;
     }

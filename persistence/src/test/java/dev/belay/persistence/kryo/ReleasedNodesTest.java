@@ -70,6 +70,8 @@ class ReleasedNodesTest {
                             ServerState.class.getName(),
                             VmState.class.getName()));
 
+    private static final KryoCodec CODEC =
+            KryoCodec.of(List.of(new ModelTypes(), new DecisionTypes(), new MessageTypes()));
     private static final int VALUES_OF_EACH = 300;
 
     private static Node released;
@@ -233,7 +235,7 @@ class ReleasedNodesTest {
     }
 
     private static int needed(Object value) {
-        return KryoSerializer.codec(Adapter.toTyped(present.system())).needed(value);
+        return CODEC.needed(value);
     }
 
     /** Whether the whole type is new. It may have been renamed, or moved to another package. */

@@ -1,6 +1,7 @@
 package dev.belay.persistence.raft;
 
 import com.typesafe.config.ConfigFactory;
+import dev.belay.persistence.kryo.KryoSerializer;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.ActorSystem;
@@ -12,19 +13,17 @@ final class JournalSystem implements AutoCloseable {
     private static final String CONFIG =
             """
             pekko.actor.provider = local
-            pekko.actor.serialization-bindings {
-              "dev.belay.persistence.raft.SampleTypes$Sample" = belay-kryo
-            }
             pekko.persistence.journal.plugin = "belay.persistence.journal"
             pekko.persistence.snapshot-store.plugin = "belay.persistence.snapshot-store"
             pekko.persistence.publish-plugin-commands = on
             pekko.coordinated-shutdown.run-by-jvm-shutdown-hook = off
-            belay.kryo.types += "dev.belay.persistence.raft.SampleTypes"
+            belay.kryo.types += "%s"
             # As long as the peers try, also on a machine that stands still now and then.
             belay.persistence.journal.circuit-breaker.call-timeout = 90s
             belay.persistence.journal.recovery-event-timeout = 90s
             belay.persistence.snapshot-store.circuit-breaker.call-timeout = 90s
-            """;
+            """
+                    .formatted(SampleTypes.class.getName());
 
     final ActorSystem system;
 
@@ -35,6 +34,7 @@ final class JournalSystem implements AutoCloseable {
                         "Journal",
                         ActorSystemSetup.create(
                                 BootstrapSetup.create(config.resolve()),
+                                KryoSerializer.setup(),
                                 new JournalSetup(journal)));
     }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.typesafe.config.ConfigFactory;
 import dev.belay.model.WireNames;
 import dev.belay.persistence.kryo.DecisionTypes;
+import dev.belay.persistence.kryo.KryoSerializer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,6 +16,7 @@ import java.util.Objects;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.apache.pekko.actor.ActorSystem;
+import org.apache.pekko.actor.BootstrapSetup;
 import org.apache.pekko.persistence.PersistentRepr;
 import org.apache.pekko.serialization.SerializationExtension;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
@@ -57,13 +59,12 @@ class ReleasedLogTest {
     }
 
     private List<String> eventTypes(String release) throws Exception {
-        var system =
-                ActorSystem.create(
-                        "Released",
-                        ConfigFactory.parseString(
-                                        "belay.kryo.types += " + DecisionTypes.class.getName())
-                                .withFallback(ConfigFactory.load())
-                                .resolve());
+        var config =
+                ConfigFactory.parseString("belay.kryo.types += " + DecisionTypes.class.getName())
+                        .withFallback(ConfigFactory.load())
+                        .resolve();
+        var setup = BootstrapSetup.create(config).and(KryoSerializer.setup());
+        var system = ActorSystem.create("Released", setup);
         try {
             var serialization = SerializationExtension.get(system);
             return history(release).stream()

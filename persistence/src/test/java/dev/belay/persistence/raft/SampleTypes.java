@@ -10,7 +10,6 @@ import org.apache.pekko.actor.typed.ActorRef;
 
 /** Events for tests of the plugin. */
 public final class SampleTypes implements KryoTypes {
-    /** Bound to Kryo in the tests' configuration. */
     public sealed interface Sample {}
 
     public record Said(String word) implements Sample {}
@@ -25,7 +24,7 @@ public final class SampleTypes implements KryoTypes {
         }
     }
 
-    /** Bound, but not registered. */
+    /** Not registered. */
     public record Unknown(String word) implements Sample {}
 
     @Override

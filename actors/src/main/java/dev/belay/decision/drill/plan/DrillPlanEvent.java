@@ -2,14 +2,13 @@ package dev.belay.decision.drill.plan;
 
 import dev.belay.decision.drill.plan.DrillPlan.Course;
 import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
+import dev.belay.model.JournalEvent;
 import dev.belay.model.ServerName;
 import java.time.Instant;
 import java.util.Optional;
 
 /** What happened to drills, as stored for ever. */
-public sealed interface DrillPlanEvent {
-    Instant at();
-
+public sealed interface DrillPlanEvent extends JournalEvent {
     /**
      * Somebody wants drills.
      *

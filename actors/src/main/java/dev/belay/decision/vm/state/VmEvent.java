@@ -9,6 +9,7 @@ import dev.belay.decision.Remains;
 import dev.belay.model.Desired;
 import dev.belay.model.Epoch;
 import dev.belay.model.GuardedEvent;
+import dev.belay.model.JournalEvent;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.Level;
 import dev.belay.model.RunRight;
@@ -21,9 +22,7 @@ import java.util.List;
 import java.util.Optional;
 
 /** What happened to one VM, as stored for ever. */
-public sealed interface VmEvent {
-    Instant at();
-
+public sealed interface VmEvent extends JournalEvent {
     record VmCreated(Instant at, VmSpec spec, Desired desired) implements VmEvent {}
 
     /**
