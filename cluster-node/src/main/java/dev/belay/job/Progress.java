@@ -4,6 +4,7 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.input.Mappers;
 import dev.belay.model.ByteCount;
 import java.util.List;
 import java.util.Map;
@@ -25,7 +26,7 @@ public record Progress(
         Optional<String> error,
         Optional<String> warning,
         ObjectNode result) {
-    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final ObjectMapper JSON = Mappers.PLAIN;
     private static final Optional<String> NONE = Optional.empty();
     private static final List<String> COMMON_FIELDS =
             List.of("done", "percent", "bytes", "totalBytes", "waitingFor", "error", "warning");
