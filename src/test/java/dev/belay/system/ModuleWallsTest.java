@@ -72,6 +72,16 @@ class ModuleWallsTest {
     }
 
     @Test
+    void onlyToolAndFenceAgentsStartProcesses() {
+        noClasses()
+                .that()
+                .haveNameNotMatching("dev.belay.(os.Tool|(fencing|bench|chaos|programs)[.].*)")
+                .should()
+                .callMethod(ProcessBuilder.class, "start")
+                .check(CLASSES);
+    }
+
+    @Test
     void nothingNeedsTheDoctor() {
         noClasses()
                 .that()

@@ -1,17 +1,57 @@
 package dev.belay.os;
 
+import dev.belay.os.ToolMessages.Overflow;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
+import java.io.InputStream;
+import java.lang.ProcessBuilder.Redirect;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
+import java.util.Map;
+import java.util.Optional;
 
-/** Runs short helper programs. Blocks. */
+/**
+ * Runs an external program. Blocks.
+ *
+ * <p>The static {@code run} methods limit the total time of a short program. {@link #run(Listener)}
+ * is for one whose duration depends on the amount of data.
+ */
 public final class Tool {
-    private static final int MOST_OUTPUT = 1024 * 1024;
+    /** Allows for flushing a large page cache to slow storage, which looks like a stall. */
+    public static final Duration STALL_LIMIT = Duration.ofMinutes(30);
 
-    private Tool() {}
+    private final ProcessBuilder builder;
+    private String input = "";
+    private Duration stallLimit = STALL_LIMIT;
+    private Optional<OutputReader> reader = Optional.empty();
+
+    private Tool(List<String> command) {
+        builder = new ProcessBuilder(List.copyOf(command)).redirectErrorStream(true);
+    }
+
+    /** Follows a running program. */
+    public interface Listener {
+        /** Is called several times a second on the caller's thread. Throwing kills the program. */
+        void running(Status status) throws IOException;
+    }
+
+    /** Consumes a program's standard output as it arrives. */
+    public interface OutputReader {
+        /** Is called once, on another thread. Throwing kills the program. */
+        void read(InputStream output) throws IOException;
+    }
+
+    /**
+     * How far a program is.
+     *
+     * @param fraction from 0 to 1, as last printed by {@code qemu-img -p}
+     * @param bytesSince the bytes that it has read or written since then
+     */
+    public record Status(double fraction, long bytesSince) {
+        /** Estimates how much of a total is done. qemu-img itself reports only each percent. */
+        public long bytesOf(long total) {
+            return Math.min(total, (long) (fraction * total) + Math.min(bytesSince, total / 100));
+        }
+    }
 
     /**
      * @param output standard output and error together
@@ -28,41 +68,102 @@ public final class Tool {
         }
     }
 
+    public static Tool of(List<String> command) {
+        return new Tool(command);
+    }
+
+    public Tool withInput(String text) {
+        input = text;
+        return this;
+    }
+
+    public Tool withEnvironment(Map<String, String> additions) {
+        builder.environment().putAll(additions);
+        return this;
+    }
+
+    public Tool withRedirects(Redirect in, Redirect out, Redirect err) {
+        builder.redirectErrorStream(false).redirectInput(in).redirectOutput(out).redirectError(err);
+        return this;
+    }
+
+    public Tool discardingOutput() {
+        return withRedirects(Redirect.PIPE, Redirect.DISCARD, Redirect.DISCARD);
+    }
+
+    /** Streams standard output of any length. The result then holds only standard error. */
+    public Tool withOutput(OutputReader output) {
+        builder.redirectErrorStream(false);
+        reader = Optional.of(output);
+        return this;
+    }
+
+    public Tool withStallLimit(Duration limit) {
+        stallLimit = limit;
+        return this;
+    }
+
+    /** Starts the program and leaves its streams to the caller. */
+    public Process spawn() throws IOException {
+        return builder.start();
+    }
+
+    /** Starts the program, sends its input, and collects its output in the background. */
+    public RunningTool start() throws IOException {
+        return new RunningTool(spawn(), input, reader, Overflow.DISCARD);
+    }
+
     public static Result run(Duration limit, List<String> command) {
         return run(limit, "", command);
     }
 
     /** A program that cannot be started at all or takes too long answers with status -1. */
     public static Result run(Duration limit, String input, List<String> command) {
-        Process process;
+        var tool = of(command);
         try {
-            process = new ProcessBuilder(command).redirectErrorStream(true).start();
+            return new RunningTool(tool.spawn(), input, Optional.empty(), Overflow.CLOSE_PIPE)
+                    .finishWithin(limit, command.getFirst());
         } catch (IOException e) {
-            return new Result(-1, "cannot run " + command.getFirst() + ": " + e.getMessage());
+            return tool.startFailure(e);
         }
-        var output = new CompletableFuture<String>();
-        Thread.ofPlatform().daemon().start(() -> read(process, output));
-        try (var stdin = process.getOutputStream()) {
-            stdin.write(input.getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** Runs the program without a listener. */
+    public Result run() {
+        try {
+            return run(_ -> {});
         } catch (IOException e) {
-            // It ended without reading all: its status and words tell more than this does.
-            output.thenAccept(_ -> {});
+            return new Result(-1, String.valueOf(e.getMessage()));
+        }
+    }
+
+    /**
+     * Runs the program. The status is -1 if it cannot start, stalls, or this thread is interrupted.
+     * Whatever the listener or the output reader throws is passed on.
+     *
+     * <p>There is no limit on the total time. The program is killed only if it stalls, which means
+     * that it neither reads, writes nor uses the CPU. Its children are not observed, so a wrapper
+     * must {@code exec} the program, as {@code nice} does.
+     */
+    public Result run(Listener listener) throws IOException {
+        RunningTool running;
+        try {
+            running = start();
+        } catch (IOException e) {
+            return startFailure(e);
         }
         try {
-            if (!process.waitFor(limit.toMillis(), TimeUnit.MILLISECONDS)) {
-                process.destroyForcibly();
-                return new Result(
-                        -1, command.getFirst() + " timed out after " + limit.toMillis() + " ms");
-            }
-            // A background child may hold the pipe open after the program's end; its words are
-            // not waited for.
-            return new Result(
-                    process.exitValue(), output.completeOnTimeout("", 1, TimeUnit.SECONDS).join());
+            return running.follow(stallLimit, listener);
         } catch (InterruptedException e) {
-            process.destroyForcibly();
             Thread.currentThread().interrupt();
-            return new Result(-1, command.getFirst() + " was interrupted");
+            return new Result(-1, "it was canceled");
+        } finally {
+            running.kill();
         }
+    }
+
+    private Result startFailure(IOException e) {
+        return new Result(-1, "cannot run " + builder.command().getFirst() + ": " + e.getMessage());
     }
 
     /** A word of a command line that people can copy, whatever is in it. */
@@ -70,13 +171,5 @@ public final class Tool {
         return text.matches("[A-Za-z0-9_./+:@%=-]+")
                 ? text
                 : "'" + text.replace("'", "'\\''") + "'";
-    }
-
-    private static void read(Process process, CompletableFuture<String> output) {
-        try (var stream = process.getInputStream()) {
-            output.complete(new String(stream.readNBytes(MOST_OUTPUT), StandardCharsets.UTF_8));
-        } catch (IOException e) {
-            output.complete("its output could not be read: " + e.getMessage());
-        }
     }
 }

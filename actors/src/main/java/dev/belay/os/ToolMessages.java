@@ -1,6 +1,5 @@
 package dev.belay.os;
 
-import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
@@ -15,17 +14,40 @@ final class ToolMessages {
     private static final Pattern PROGRESS = Pattern.compile(" {0,4}\\((\\d{1,3}\\.\\d+)/100%\\)\r");
     private static final int MAX_PROGRESS_CHARS = 24;
 
+    /** What happens to output beyond the limit. */
+    enum Overflow {
+        DISCARD,
+        /** Makes the program fail, for callers that would misread truncated output. */
+        CLOSE_PIPE
+    }
+
+    private final Overflow overflow;
     private final StringBuilder text = new StringBuilder();
     private double fraction;
 
-    void read(InputStream stream) throws IOException {
-        var in = new BufferedReader(new InputStreamReader(stream, StandardCharsets.UTF_8));
-        for (int next = in.read(); next >= 0; next = in.read()) {
-            add((char) next);
+    ToolMessages(Overflow overflow) {
+        this.overflow = overflow;
+    }
+
+    void read(InputStream stream) {
+        var chunk = new char[1024];
+        try (var in = new InputStreamReader(stream, StandardCharsets.UTF_8)) {
+            int length = in.read(chunk);
+            while (length >= 0 && addAll(new String(chunk, 0, length))) {
+                length = in.read(chunk);
+            }
+        } catch (IOException e) {
+            addAll("its output could not be read: " + e.getMessage());
         }
     }
 
-    private synchronized void add(char next) {
+    /** Returns whether to keep reading. */
+    private synchronized boolean addAll(String chunk) {
+        chunk.chars().forEach(next -> add((char) next));
+        return overflow == Overflow.DISCARD || text.length() < MAX_CHARS;
+    }
+
+    private void add(char next) {
         if (text.length() < MAX_CHARS) {
             text.append(next);
         }

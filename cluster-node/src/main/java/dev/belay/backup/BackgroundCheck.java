@@ -1,7 +1,7 @@
 package dev.belay.backup;
 
 import dev.belay.model.ByteCount;
-import dev.belay.os.LongTool;
+import dev.belay.os.Tool;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.Optional;
@@ -48,7 +48,7 @@ public final class BackgroundCheck implements AutoCloseable {
             try {
                 return result.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
             } catch (TimeoutException _) {
-                if (System.nanoTime() - advancedAt > LongTool.STALL_LIMIT.toNanos()) {
+                if (System.nanoTime() - advancedAt > Tool.STALL_LIMIT.toNanos()) {
                     throw new HypervisorException(
                             "The backup storage has stopped responding. Check its mount.", true);
                 }

@@ -1,8 +1,8 @@
 package dev.belay.node;
 
-import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.util.concurrent.TimeUnit;
+import dev.belay.os.Tool;
+import java.time.Duration;
+import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -15,24 +15,11 @@ final class SystemState {
 
     /** False where there is no systemd. Blocks for some milliseconds. */
     static boolean isStopping() {
-        try {
-            var process =
-                    new ProcessBuilder("systemctl", "is-system-running")
-                            .redirectError(ProcessBuilder.Redirect.DISCARD)
-                            .start();
-            process.getOutputStream().close();
-            if (!process.waitFor(LIMIT_SECONDS, TimeUnit.SECONDS)) {
-                process.destroyForcibly();
-                return false;
-            }
-            var said = process.getInputStream().readAllBytes();
-            return new String(said, StandardCharsets.UTF_8).strip().equals("stopping");
-        } catch (IOException e) {
-            LOG.debug("cannot determine whether the system is shutting down: {}", e.getMessage());
-            return false;
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            return false;
+        var command = List.of("systemctl", "is-system-running");
+        var result = Tool.run(Duration.ofSeconds(LIMIT_SECONDS), command);
+        if (result.status() < 0) {
+            LOG.debug("cannot determine whether the system is shutting down: {}", result.output());
         }
+        return result.output().lines().anyMatch("stopping"::equals);
     }
 }

@@ -5,7 +5,6 @@ import dev.belay.job.ProgressJob;
 import dev.belay.model.ByteCount;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.Firmware;
-import dev.belay.os.LongTool;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.BootLayout;
 import dev.belay.qemu.disk.BulkQueue;
@@ -163,7 +162,7 @@ final class ImageMaking {
                         file.toString(),
                         part.toString());
         var result =
-                LongTool.of(convert)
+                Tool.of(convert)
                         .run(status -> report(0, CONVERTED, status.bytesOf(needed), needed));
         if (!result.ok()) {
             throw new HypervisorException(

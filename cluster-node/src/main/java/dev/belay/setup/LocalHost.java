@@ -8,6 +8,7 @@ import dev.belay.config.Manual;
 import dev.belay.config.SavedMembers;
 import dev.belay.model.ServerName;
 import dev.belay.node.NodeCommand;
+import dev.belay.os.Tool;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.DatagramSocket;
@@ -208,12 +209,7 @@ final class LocalHost {
 
     private static boolean run(List<String> words) throws InterruptedException {
         try {
-            return new ProcessBuilder(words)
-                            .redirectErrorStream(true)
-                            .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-                            .start()
-                            .waitFor()
-                    == 0;
+            return Tool.of(words).discardingOutput().spawn().waitFor() == 0;
         } catch (IOException _) {
             return false;
         }

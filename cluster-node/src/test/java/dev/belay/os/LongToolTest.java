@@ -18,8 +18,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("backup")
 @Timeout(60)
 class LongToolTest {
-    private static LongTool shell(String script) {
-        return LongTool.of(List.of("bash", "-c", script));
+    private static Tool shell(String script) {
+        return Tool.of(List.of("bash", "-c", script));
     }
 
     @Test

@@ -1,27 +1,20 @@
 package dev.belay.lab;
 
+import dev.belay.os.Tool;
+import java.io.ByteArrayOutputStream;
 import java.io.File;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
+import java.lang.ProcessBuilder.Redirect;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 
 /** Runs the commands of the system that the lab is made of, and says what went wrong with them. */
 final class Shell {
     private static final long PATIENCE_SECONDS = 30;
-
-    /**
-     * Reads what commands print. The common pool could not: on a small machine it is one thread,
-     * which somebody else may hold.
-     */
-    private static final Executor READERS = Thread::startVirtualThread;
 
     private Shell() {}
 
@@ -57,19 +50,11 @@ final class Shell {
     /** Runs a command that may fail. */
     static Result attempt(String input, String... words) {
         try {
-            var process = new ProcessBuilder(words).start();
-            var err = CompletableFuture.supplyAsync(() -> text(process.getErrorStream()), READERS);
-            try (var stdin = process.getOutputStream()) {
-                stdin.write(input.getBytes(StandardCharsets.UTF_8));
-            } catch (IOException e) {
-                // The command ended without reading all of it; its exit code tells the rest.
-                if (process.isAlive() && !process.waitFor(1, TimeUnit.SECONDS)) {
-                    throw e;
-                }
-            }
-            var out = CompletableFuture.supplyAsync(() -> text(process.getInputStream()), READERS);
-            if (!process.waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS)) {
-                process.destroyForcibly();
+            var out = new ByteArrayOutputStream();
+            var tool = Tool.of(List.of(words)).withOutput(stream -> stream.transferTo(out));
+            var running = tool.withInput(input).start();
+            if (!running.process().waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS)) {
+                running.process().destroyForcibly();
                 throw new LabException(
                         "`"
                                 + String.join(" ", words)
@@ -77,7 +62,8 @@ final class Shell {
                                 + PATIENCE_SECONDS
                                 + " s");
             }
-            return new Result(process.exitValue(), out.join(), err.join());
+            var result = running.finish();
+            return new Result(result.status(), out.toString(StandardCharsets.UTF_8), result.output());
         } catch (IOException e) {
             throw new LabException("cannot run `" + words[0] + "`: " + e.getMessage(), e);
         } catch (InterruptedException e) {
@@ -92,13 +78,12 @@ final class Shell {
         command.add("--fork");
         command.addAll(words);
         try {
-            var builder =
-                    new ProcessBuilder(command)
-                            .redirectInput(new File("/dev/null"))
-                            .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
-                            .redirectError(ProcessBuilder.Redirect.appendTo(log.toFile()));
-            builder.environment().putAll(environment);
-            var process = builder.start();
+            var output = Redirect.appendTo(log.toFile());
+            var process =
+                    Tool.of(command)
+                            .withRedirects(Redirect.from(new File("/dev/null")), output, output)
+                            .withEnvironment(environment)
+                            .spawn();
             if (!process.waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS) || process.exitValue() != 0) {
                 throw new LabException(
                         "`" + String.join(" ", command) + "` did not start; see " + log);
@@ -133,13 +118,5 @@ final class Shell {
     private static LabException interrupted(InterruptedException e) {
         Thread.currentThread().interrupt();
         return new LabException("interrupted", e);
-    }
-
-    private static String text(InputStream stream) {
-        try (stream) {
-            return new String(stream.readAllBytes(), StandardCharsets.UTF_8);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
     }
 }

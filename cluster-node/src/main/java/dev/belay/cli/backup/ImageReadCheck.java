@@ -3,9 +3,11 @@ package dev.belay.cli.backup;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.CliException;
+import dev.belay.os.Tool;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.util.List;
 
 /**
  * Decompresses a backup's images without storing them. This finds some damage where there are no
@@ -37,18 +39,15 @@ public final class ImageReadCheck {
         // The file is untrusted, so a backing file that it names is not opened.
         var source = ApiClient.MAPPER.createObjectNode().put("driver", "qcow2").putNull("backing");
         source.putObject("file").put("driver", "file").put("filename", image.toString());
-        var process =
-                new ProcessBuilder(
-                                System.getenv().getOrDefault("BELAY_QEMU_IMG", "qemu-img"),
-                                "convert",
-                                "-n",
-                                "json:" + source,
-                                "--target-is-zero",
-                                "--target-image-opts",
-                                "driver=null-co,size=1P")
-                        .redirectErrorStream(true)
-                        .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-                        .start();
-        return process.waitFor() == 0;
+        var command =
+                List.of(
+                        System.getenv().getOrDefault("BELAY_QEMU_IMG", "qemu-img"),
+                        "convert",
+                        "-n",
+                        "json:" + source,
+                        "--target-is-zero",
+                        "--target-image-opts",
+                        "driver=null-co,size=1P");
+        return Tool.of(command).discardingOutput().spawn().waitFor() == 0;
     }
 }

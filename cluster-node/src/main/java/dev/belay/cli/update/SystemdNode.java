@@ -5,6 +5,8 @@ import com.typesafe.config.ConfigFactory;
 import dev.belay.cli.client.CliException;
 import dev.belay.installed.NeededVersion;
 import dev.belay.installed.NewSettings;
+import dev.belay.os.RunningTool;
+import dev.belay.os.Tool;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -80,10 +82,9 @@ final class SystemdNode implements NodeService {
 
     private static String ask(String... words) throws IOException, InterruptedException {
         var command = Stream.concat(Stream.of("systemctl"), Stream.of(words)).toList();
-        var process = start(command);
-        process.getOutputStream().close();
-        var said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        if (process.waitFor() != 0) {
+        var result = start(command).finish();
+        var said = result.output();
+        if (!result.ok()) {
             throw new CliException(
                     "'%s' failed: %s".formatted(String.join(" ", command), said.strip()),
                     "Run as root.");
@@ -91,9 +92,9 @@ final class SystemdNode implements NodeService {
         return said.strip();
     }
 
-    private static Process start(List<String> command) {
+    private static RunningTool start(List<String> command) {
         try {
-            return new ProcessBuilder(command).redirectErrorStream(true).start();
+            return Tool.of(command).start();
         } catch (IOException e) {
             throw new CliException(
                     "Cannot restart the local node: systemctl was not found.",

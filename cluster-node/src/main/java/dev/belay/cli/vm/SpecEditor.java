@@ -6,10 +6,13 @@ import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
 import dev.belay.cli.common.Session;
+import dev.belay.os.Tool;
 import dev.belay.spec.SpecFields;
 import java.io.Console;
 import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
+import java.util.List;
 import java.util.Optional;
 
 /** Lets the user change a VM's specification in their editor. */
@@ -32,14 +35,9 @@ final class SpecEditor {
         var file = Files.writeString(Files.createTempFile("belay-vm-", ".yaml"), shown);
         // The variable may contain options, as it does for git.
         int exit =
-                new ProcessBuilder(
-                                "sh",
-                                "-c",
-                                "${VISUAL:-${EDITOR:-vi}} \"$1\"",
-                                "sh",
-                                file.toString())
-                        .inheritIO()
-                        .start()
+                Tool.of(List.of("sh", "-c", "${VISUAL:-${EDITOR:-vi}} \"$1\"", "sh", file.toString()))
+                        .withRedirects(Redirect.INHERIT, Redirect.INHERIT, Redirect.INHERIT)
+                        .spawn()
                         .waitFor();
         var kept =
                 "Your edits are in %1$s. Review them, then run: belay vm change %2$s -f %1$s"

@@ -2,10 +2,12 @@ package dev.belay.cli.vm;
 
 import dev.belay.cli.client.ApiPaths;
 import dev.belay.cli.client.CliException;
+import dev.belay.os.Tool;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
+import java.lang.ProcessBuilder.Redirect;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -64,16 +66,11 @@ final class VmTerminalCommand extends VmSubcommand {
 
     /** Asks or sets the terminal; empty: this is none. */
     private static String terminal(String... words) throws IOException, InterruptedException {
-        var command = new String[words.length + 1];
-        command[0] = "stty";
-        System.arraycopy(words, 0, command, 1, words.length);
         var stty =
-                new ProcessBuilder(command)
-                        .redirectInput(ProcessBuilder.Redirect.INHERIT)
-                        .redirectError(ProcessBuilder.Redirect.DISCARD)
-                        .start();
-        var told = new String(stty.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);
-        return stty.waitFor() == 0 ? told : "";
+                Tool.of(Stream.concat(Stream.of("stty"), Stream.of(words)).toList())
+                        .withRedirects(Redirect.INHERIT, Redirect.PIPE, Redirect.DISCARD);
+        var result = stty.start().finish();
+        return result.ok() ? result.output() : "";
     }
 
     /** What is typed, up to Ctrl-]. */

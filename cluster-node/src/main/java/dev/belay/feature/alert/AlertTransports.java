@@ -1,12 +1,13 @@
 package dev.belay.feature.alert;
 
 import dev.belay.decision.alert.Alert;
+import dev.belay.os.Tool;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
@@ -93,18 +94,14 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMail> mail
 
     /** What people named VMs and servers is in variables and the input, never in the command. */
     private String run(Alert alert) throws IOException, InterruptedException {
-        var builder = new ProcessBuilder("sh", "-c", command).redirectErrorStream(true);
-        builder.environment().put("BELAY_ALERT", AlertText.title(alert));
-        builder.environment().put("BELAY_ALERT_TEXT", AlertText.plain(alert));
-        builder.environment().put("BELAY_ALERT_OVER", String.valueOf(alert.over()));
-        var process = builder.start();
-        var said = new StringBuffer();
-        var reader = Thread.ofVirtual().name("alert-output").start(() -> read(process, said));
-        try (var input = process.getOutputStream()) {
-            input.write(AlertText.json(alert).getBytes(StandardCharsets.UTF_8));
-        } catch (IOException e) {
-            // It may have ended without reading; its status tells whether that is well.
-        }
+        var variables =
+                Map.of(
+                        "BELAY_ALERT", AlertText.title(alert),
+                        "BELAY_ALERT_TEXT", AlertText.plain(alert),
+                        "BELAY_ALERT_OVER", String.valueOf(alert.over()));
+        var shell = Tool.of(List.of("sh", "-c", command)).withEnvironment(variables);
+        var running = shell.withInput(AlertText.json(alert)).start();
+        var process = running.process();
         if (!process.waitFor(LIMIT.toMillis(), TimeUnit.MILLISECONDS)) {
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             process.destroyForcibly();
@@ -113,17 +110,8 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMail> mail
         if (process.exitValue() == 0) {
             return "";
         }
-        // Its last words may still be on their way; a child of it may never end them.
-        boolean _ = reader.join(LAST_WORDS);
-        return "exited with status %d. %s".formatted(process.exitValue(), said).strip();
-    }
-
-    private static void read(Process process, StringBuffer said) {
-        try (var output = process.getInputStream()) {
-            said.append(new String(output.readNBytes(MOST_SAID), StandardCharsets.UTF_8).strip());
-            output.transferTo(OutputStream.nullOutputStream());
-        } catch (IOException e) {
-            said.append(e.getMessage());
-        }
+        var output = running.output(LAST_WORDS).getBytes(StandardCharsets.UTF_8);
+        var said = new String(output, 0, Math.min(output.length, MOST_SAID), StandardCharsets.UTF_8);
+        return "exited with status %d. %s".formatted(process.exitValue(), said.strip()).strip();
     }
 }

@@ -3,7 +3,6 @@ package dev.belay.foreign.disk;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.NullNode;
 import dev.belay.foreign.disk.ImageChain.Layer;
-import dev.belay.os.LongTool;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.BlockMap;
 import dev.belay.qemu.disk.DiskFiles;
@@ -113,7 +112,7 @@ final class ChainCopy {
                         qemuName(),
                         target.toString());
         require(
-                LongTool.of(convert)
+                Tool.of(convert)
                         .run(status -> progress.accept(status.bytesOf(baseBytes) / total)));
         long done = baseBytes;
         for (var delta : deltas.reversed()) {

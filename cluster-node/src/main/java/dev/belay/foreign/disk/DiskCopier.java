@@ -5,7 +5,7 @@ import dev.belay.input.Fields;
 import dev.belay.job.StepNews;
 import dev.belay.model.ByteCount;
 import dev.belay.os.DurableFile;
-import dev.belay.os.LongTool;
+import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import java.io.EOFException;
 import java.io.IOException;
@@ -56,7 +56,7 @@ final class DiskCopier {
         var checksums =
                 export.checksums(
                         disks.stream().flatMap(disk -> disk.source().files().stream()).toList());
-        monitor.supervise(LongTool.STALL_LIMIT, this::copyAll, () -> verify(checksums));
+        monitor.supervise(Tool.STALL_LIMIT, this::copyAll, () -> verify(checksums));
     }
 
     private void verify(List<FileChecksum> checksums) throws IOException {

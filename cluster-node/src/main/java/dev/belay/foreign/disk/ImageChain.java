@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.foreign.ImportException;
 import dev.belay.input.Fields;
-import dev.belay.os.LongTool;
+import dev.belay.os.Tool;
 import dev.belay.qemu.disk.ImageContent;
 import dev.belay.qemu.disk.VmdkDescriptor;
 import dev.belay.qemu.host.QemuSettings;
@@ -250,7 +250,7 @@ record ImageChain(List<Layer> layers) {
         // Opening a large image reads all of its tables, and a split VMDK has thousands of files.
         var info = new CompletableFuture<JsonNode>();
         var result =
-                LongTool.of(
+                Tool.of(
                                 List.of(
                                         settings.img().toString(),
                                         "info",

@@ -6,7 +6,7 @@ import dev.belay.model.DiskSpec;
 import dev.belay.model.Level;
 import dev.belay.model.VmSpec;
 import dev.belay.os.DurableFile;
-import dev.belay.os.LongTool;
+import dev.belay.os.Tool;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.DiskFiles;
@@ -154,7 +154,7 @@ record DiskTransfer(Job job) {
         command.addAll(List.of("-S", "1M", "-f", disk.format(), "-O", format));
         command.addAll(List.of(file(disk).toString(), to.toString()));
         var result =
-                LongTool.of(command)
+                Tool.of(command)
                         .run(status -> {
                             job.progress().bytes(before + status.bytesOf(size), total);
                             // Filling small holes can take more space than was measured.

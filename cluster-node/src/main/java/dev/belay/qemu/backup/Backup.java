@@ -7,7 +7,7 @@ import dev.belay.job.Progress;
 import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLines;
 import dev.belay.job.StepNews;
-import dev.belay.os.LongTool;
+import dev.belay.os.Tool;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.QemuSettings;
@@ -200,10 +200,10 @@ public final class Backup {
             while (!ended.await(1, TimeUnit.SECONDS)) {
                 if (fault.isEmpty()
                         && !isPruning
-                        && System.nanoTime() - activeAt > LongTool.STALL_LIMIT.toNanos()) {
+                        && System.nanoTime() - activeAt > Tool.STALL_LIMIT.toNanos()) {
                     news.tell(Progress.failed(
                             "No progress for %d minutes. Check that the backup storage is responding."
-                                    .formatted(LongTool.STALL_LIMIT.toMinutes())));
+                                    .formatted(Tool.STALL_LIMIT.toMinutes())));
                     progress.close();
                 }
             }

@@ -1,6 +1,6 @@
 package dev.belay.qemu.backup;
 
-import dev.belay.os.LongTool;
+import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -117,13 +117,13 @@ final class BackupImages {
     }
 
     /** Runs at a low priority, because guests go first. */
-    private LongTool tool(String... arguments) {
-        return LongTool.of(
+    private Tool tool(String... arguments) {
+        return Tool.of(
                 Stream.concat(Stream.of("nice", "-n", "10", program), Stream.of(arguments))
                         .toList());
     }
 
-    private void run(LongTool tool, LongTool.Listener listener) throws IOException {
+    private void run(Tool tool, Tool.Listener listener) throws IOException {
         var result =
                 tool.run(status -> {
                     check.run();

@@ -1,7 +1,6 @@
 package dev.belay.qemu.disk;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.os.LongTool;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
@@ -40,11 +39,11 @@ public final class BlockMap {
             QemuSettings settings,
             List<String> image,
             Consumer<Range> ranges,
-            LongTool.Listener listener)
+            Tool.Listener listener)
             throws IOException {
         var command = new ArrayList<>(List.of(settings.img().toString(), "map", "--output=json"));
         command.addAll(image);
-        return LongTool.of(command).withOutput(output -> parse(output, ranges)).run(listener);
+        return Tool.of(command).withOutput(output -> parse(output, ranges)).run(listener);
     }
 
     private static void parse(InputStream output, Consumer<Range> ranges) throws IOException {

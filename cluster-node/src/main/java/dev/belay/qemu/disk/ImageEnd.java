@@ -1,7 +1,6 @@
 package dev.belay.qemu.disk;
 
 import dev.belay.model.DiskSpec;
-import dev.belay.os.LongTool;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
@@ -82,7 +81,7 @@ public final class ImageEnd {
 
     /** Like {@link #trouble}, but takes as long as the image needs. */
     Optional<String> troubleWithoutLimit(Path image, String format) {
-        return trouble(image, format, command -> isWhole(LongTool.of(command).run()));
+        return trouble(image, format, command -> isWhole(Tool.of(command).run()));
     }
 
     /** Keeps a guest that never ran from beginning with half a disk. */

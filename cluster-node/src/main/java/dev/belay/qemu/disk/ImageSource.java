@@ -1,7 +1,6 @@
 package dev.belay.qemu.disk;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.os.LongTool;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
@@ -154,12 +153,12 @@ public final class ImageSource {
     }
 
     /** Returns the most space that the image will take. Reads all of the source's tables. */
-    public long neededBytes(Source source, LongTool.Listener listener) throws IOException {
+    public long neededBytes(Source source, Tool.Listener listener) throws IOException {
         if (source.medium()) {
             return source.size();
         }
         var measure = List.of("measure", "--output=json", "-O", "qcow2", "-f", source.format());
-        return run(source.file(), measure, LongTool.STALL_LIMIT, listener)
+        return run(source.file(), measure, Tool.STALL_LIMIT, listener)
                 .path("required")
                 .asLong();
     }
@@ -171,14 +170,14 @@ public final class ImageSource {
     }
 
     private JsonNode run(
-            Path file, List<String> words, Duration stallLimit, LongTool.Listener listener)
+            Path file, List<String> words, Duration stallLimit, Tool.Listener listener)
             throws IOException {
         var command = new ArrayList<>(List.of(settings.img().toString()));
         command.addAll(words);
         command.add(file.toString());
         var json = new CompletableFuture<JsonNode>();
         var said =
-                LongTool.of(command)
+                Tool.of(command)
                         .withStallLimit(stallLimit)
                         .withOutput(output -> json.complete(StoredJson.MAPPER.readTree(output)))
                         .run(listener);
@@ -205,7 +204,7 @@ public final class ImageSource {
      * Fails if an image ends before its data does. QEMU would read zeros there. Takes longer than
      * {@link #look}.
      */
-    public void refuseCutOff(Source source, LongTool.Listener listener) throws IOException {
+    public void refuseCutOff(Source source, Tool.Listener listener) throws IOException {
         if (KNOWN.contains(source.format())) {
             var trouble = end.troubleWithoutLimit(source.file(), source.format());
             if (trouble.isPresent()) {

@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.ByteCount;
 import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
-import dev.belay.os.LongTool;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
@@ -93,7 +92,7 @@ public final class QemuImg {
     }
 
     private JsonNode told(DiskSpec disk, String image, String... command) {
-        return told(LongTool.STALL_LIMIT, disk, image, command);
+        return told(Tool.STALL_LIMIT, disk, image, command);
     }
 
     private JsonNode told(Duration stallLimit, DiskSpec disk, String image, String... command) {
@@ -104,7 +103,7 @@ public final class QemuImg {
                 run(
                         "be read from " + image,
                         disk.name(),
-                        LongTool.of(words).withStallLimit(stallLimit),
+                        Tool.of(words).withStallLimit(stallLimit),
                         0);
         try {
             return StoredJson.MAPPER.readTree(result);
@@ -132,7 +131,7 @@ public final class QemuImg {
             run(
                     "be copied from " + image,
                     disk.name(),
-                    LongTool.of(
+                    Tool.of(
                             List.of(
                                     program,
                                     "convert",
@@ -180,7 +179,7 @@ public final class QemuImg {
         run(
                 "be set up with overlay " + overlay,
                 disk.name(),
-                LongTool.of(
+                Tool.of(
                         List.of(
                                 program,
                                 "create",
@@ -221,7 +220,7 @@ public final class QemuImg {
         run(
                 "be merged with overlay " + overlay,
                 disk,
-                LongTool.of(
+                Tool.of(
                         List.of(program, "commit", "-p", "-d", "-f", "qcow2", overlay.toString())),
                 overlay.toFile().length());
     }
@@ -232,7 +231,7 @@ public final class QemuImg {
     }
 
     /** Reports progress unless {@code totalBytes} is 0. */
-    private String run(String aim, String disk, LongTool tool, long totalBytes) {
+    private String run(String aim, String disk, Tool tool, long totalBytes) {
         Tool.Result result;
         try {
             result =

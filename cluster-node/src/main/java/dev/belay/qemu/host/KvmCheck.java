@@ -1,5 +1,6 @@
 package dev.belay.qemu.host;
 
+import dev.belay.os.Tool;
 import dev.belay.os.Waiting;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -68,7 +69,7 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
                         "-append",
                         "console=ttyS0 earlyprintk=serial loglevel=6 panic=-1 no_timer_check cryptomgr.notests"));
         try {
-            var process = new ProcessBuilder(command).redirectErrorStream(true).start();
+            var process = Tool.of(command).spawn();
             try {
                 return watch(process)
                         .map("/dev/kvm opens, but cannot run the test guest (%s)"::formatted);

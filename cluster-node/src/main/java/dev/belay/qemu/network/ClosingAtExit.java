@@ -1,9 +1,10 @@
 package dev.belay.qemu.network;
 
+import dev.belay.os.Tool;
 import java.io.IOException;
-import java.lang.ProcessBuilder.Redirect;
 import java.nio.charset.StandardCharsets;
 import java.util.Collection;
+import java.util.List;
 
 /**
  * Takes taps out of a gate's open set when this process ends, however it ends. An {@code nft} has
@@ -25,11 +26,7 @@ final class ClosingAtExit {
                 delete element netdev %1$s open { %2$s }
                 """
                         .formatted(table, String.join(", ", names));
-        var nft =
-                new ProcessBuilder("nft", "-f", "-")
-                        .redirectOutput(Redirect.DISCARD)
-                        .redirectError(Redirect.DISCARD)
-                        .start();
+        var nft = Tool.of(List.of("nft", "-f", "-")).discardingOutput().spawn();
         nft.getOutputStream().write(commands.getBytes(StandardCharsets.US_ASCII));
         nft.getOutputStream().flush();
         return new ClosingAtExit(nft);

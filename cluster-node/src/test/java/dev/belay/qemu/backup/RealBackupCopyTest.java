@@ -12,7 +12,7 @@ import dev.belay.job.StepNews;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
-import dev.belay.os.LongTool;
+import dev.belay.os.Tool;
 import dev.belay.qemu.QemuLab;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.replica.RemovalGuard;
@@ -82,7 +82,7 @@ class RealBackupCopyTest {
                 .run(Map.of("root", RawDisk.file(disk)));
         writer.complete(0, _ -> {});
         var compared =
-                LongTool.of(
+                Tool.of(
                                 List.of(
                                         settings.img().toString(),
                                         "compare",
