@@ -12,6 +12,7 @@ import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.ImageSource;
 import dev.belay.qemu.disk.ImageSource.Source;
 import dev.belay.qemu.disk.QemuImg;
+import dev.belay.qemu.disk.QemuImgCommand;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore.Admission;
@@ -19,7 +20,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -147,22 +147,13 @@ final class ImageMaking {
             return copy(source, part);
         }
         Files.createFile(part);
-        var convert =
-                List.of(
-                        "nice",
-                        settings.img().toString(),
-                        "convert",
-                        "-p",
-                        "-t",
-                        DiskFiles.bypassesCache(part) ? "none" : "writeback",
-                        "-f",
-                        source.format(),
-                        "-O",
-                        "qcow2",
-                        file.toString(),
-                        part.toString());
         var result =
-                Tool.of(convert)
+                QemuImgCommand.convert(settings)
+                        .nice()
+                        .directWrites(DiskFiles.bypassesCache(part))
+                        .with("-f", source.format(), "-O", "qcow2")
+                        .with(file.toString(), part.toString())
+                        .tool()
                         .run(status -> report(0, CONVERTED, status.bytesOf(needed), needed));
         if (!result.ok()) {
             throw new HypervisorException(

@@ -6,6 +6,7 @@ import dev.belay.foreign.disk.ImageChain.Layer;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.BlockMap;
 import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.disk.QemuImgCommand;
 import dev.belay.qemu.host.QemuSettings;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -95,25 +96,13 @@ final class ChainCopy {
         double total = (double) Math.max(1, neededBytes());
         long baseBytes = neededBytes() - bytes(deltas);
         Files.createFile(target);
-        var cache = DiskFiles.bypassesCache(target) ? "none" : "writeback";
-        // By default, every 4 KiB of zeros would become a hole, and fragment the file.
         var convert =
-                List.of(
-                        "nice",
-                        settings.img().toString(),
-                        "convert",
-                        "-p",
-                        "-S",
-                        "1M",
-                        "-t",
-                        cache,
-                        "-O",
-                        "raw",
-                        qemuName(),
-                        target.toString());
-        require(
-                Tool.of(convert)
-                        .run(status -> progress.accept(status.bytesOf(baseBytes) / total)));
+                QemuImgCommand.convert(settings)
+                        .nice()
+                        .withoutSmallHoles()
+                        .directWrites(DiskFiles.bypassesCache(target))
+                        .with("-O", "raw", qemuName(), target.toString());
+        require(convert.tool().run(status -> progress.accept(status.bytesOf(baseBytes) / total)));
         long done = baseBytes;
         for (var delta : deltas.reversed()) {
             try (var raw = new RawFile(target, monitor)) {

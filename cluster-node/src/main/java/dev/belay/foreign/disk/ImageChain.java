@@ -5,8 +5,8 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.foreign.ImportException;
 import dev.belay.input.Fields;
-import dev.belay.os.Tool;
 import dev.belay.qemu.disk.ImageContent;
+import dev.belay.qemu.disk.QemuImgCommand;
 import dev.belay.qemu.disk.VmdkDescriptor;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
@@ -250,14 +250,9 @@ record ImageChain(List<Layer> layers) {
         // Opening a large image reads all of its tables, and a split VMDK has thousands of files.
         var info = new CompletableFuture<JsonNode>();
         var result =
-                Tool.of(
-                                List.of(
-                                        settings.img().toString(),
-                                        "info",
-                                        "--output=json",
-                                        "json:" + options(file, format)))
+                QemuImgCommand.of(settings, "info", "--output=json", "json:" + options(file, format))
+                        .readingJson(info::complete)
                         .withStallLimit(settings.patience())
-                        .withOutput(output -> info.complete(StoredJson.MAPPER.readTree(output)))
                         .run();
         if (!result.ok()) {
             throw unreadable(file, result.complaint());

@@ -6,12 +6,12 @@ import dev.belay.model.DiskSpec;
 import dev.belay.model.Level;
 import dev.belay.model.VmSpec;
 import dev.belay.os.DurableFile;
-import dev.belay.os.Tool;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.ImportedDisks;
 import dev.belay.qemu.disk.QemuImg;
+import dev.belay.qemu.disk.QemuImgCommand;
 import dev.belay.qemu.disk.TpmSlots;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -142,19 +142,14 @@ record DiskTransfer(Job job) {
         long before = bytes(spec.disks().subList(0, k));
         long size = bytes(List.of(disk));
         DurableFile.writeSecret(to, new byte[0]);
-        var command =
-                new ArrayList<>(
-                        List.of(
-                                "nice",
-                                job.staging().settings().img().toString(),
-                                "convert",
-                                "-p"));
-        command.addAll(List.of("-t", DiskFiles.bypassesCache(to) ? "none" : "writeback"));
-        // Small holes would split the copy into countless extents.
-        command.addAll(List.of("-S", "1M", "-f", disk.format(), "-O", format));
-        command.addAll(List.of(file(disk).toString(), to.toString()));
         var result =
-                Tool.of(command)
+                QemuImgCommand.convert(job.staging().settings())
+                        .nice()
+                        .directWrites(DiskFiles.bypassesCache(to))
+                        .withoutSmallHoles()
+                        .with("-f", disk.format(), "-O", format)
+                        .with(file(disk).toString(), to.toString())
+                        .tool()
                         .run(status -> {
                             job.progress().bytes(before + status.bytesOf(size), total);
                             // Filling small holes can take more space than was measured.

@@ -1,13 +1,13 @@
 package dev.belay.qemu.backup;
 
 import dev.belay.os.Tool;
+import dev.belay.qemu.disk.QemuImgCommand;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.LongConsumer;
-import java.util.stream.Stream;
 
 /** Writes the compressed images of a backup with qemu-img. Blocks. */
 final class BackupImages {
@@ -16,12 +16,12 @@ final class BackupImages {
 
     private static final String ZSTD = "compression_type=zstd";
 
-    private final String program;
+    private final QemuSettings settings;
     private final Runnable check;
 
     /** Calls {@code check} several times a second, which throws to cancel the work. */
     BackupImages(QemuSettings settings, Runnable check) {
-        this.program = settings.img().toString();
+        this.settings = settings;
         this.check = check;
     }
 
@@ -31,29 +31,17 @@ final class BackupImages {
 
     private DataMap map(String image, String format) throws IOException {
         var map = new DataMap();
-        run(tool("map", "-U", "--output=json", "-f", format, image).withOutput(map::read), _ -> {});
+        var command = command("map", "-U", "--output=json", "-f", format, image);
+        run(command.readingExtents(map::add), _ -> {});
         return map;
     }
 
     /** Saves a whole disk, and reports how many of its data bytes are done. */
     void save(RawDisk disk, DataMap data, Path to, LongConsumer progress) throws IOException {
-        run(
-                tool(
-                        "convert",
-                        "-p",
-                        "-U",
-                        "-c",
-                        "-o",
-                        ZSTD,
-                        "-t",
-                        "writeback",
-                        "-f",
-                        "raw",
-                        "-O",
-                        "qcow2",
-                        disk.name(),
-                        to.toString()),
-                status -> progress.accept(status.bytesOf(data.dataBytes())));
+        var convert =
+                command("convert", "-p", "-U", "-c", "-o", ZSTD, "-t", "writeback")
+                        .with("-f", "raw", "-O", "qcow2", disk.name(), to.toString());
+        run(convert.tool(), status -> progress.accept(status.bytesOf(data.dataBytes())));
     }
 
     /**
@@ -74,37 +62,15 @@ final class BackupImages {
             var source = RangeImage.write(ranges, disk, data.size(), chunks, base);
             // Guests write 4 KiB blocks; larger clusters would save their neighbors, too.
             var options = ZSTD + (data.size() <= SMALL_CLUSTERS_UP_TO ? ",cluster_size=4096" : "");
-            run(
-                    tool(
-                            "create",
-                            "-q",
-                            "-u",
-                            "-f",
-                            "qcow2",
-                            "-o",
-                            options,
-                            "-F",
-                            "qcow2",
-                            "-b",
-                            source,
-                            to.toString(),
-                            Long.toString(data.size())),
-                    _ -> {});
+            var create =
+                    command("create", "-q", "-u", "-f", "qcow2", "-o", options, "-F", "qcow2")
+                            .with("-b", source, to.toString(), Long.toString(data.size()));
+            run(create.tool(), _ -> {});
             long empty = Files.size(to);
             run(
-                    tool(
-                            "rebase",
-                            "-p",
-                            "-c",
-                            "-t",
-                            "writeback",
-                            "-f",
-                            "qcow2",
-                            "-F",
-                            "qcow2",
-                            "-b",
-                            base.toString(),
-                            to.toString()),
+                    command("rebase", "-p", "-c", "-t", "writeback", "-f", "qcow2", "-F", "qcow2")
+                            .with("-b", base.toString(), to.toString())
+                            .tool(),
                     status -> {
                         // rebase counts only what it compares, but as a part of the whole disk.
                         double done = Math.min(1, (double) status.bytesOf(data.size()) / compared);
@@ -116,11 +82,8 @@ final class BackupImages {
         }
     }
 
-    /** Runs at a low priority, because guests go first. */
-    private Tool tool(String... arguments) {
-        return Tool.of(
-                Stream.concat(Stream.of("nice", "-n", "10", program), Stream.of(arguments))
-                        .toList());
+    private QemuImgCommand command(String... arguments) {
+        return QemuImgCommand.of(settings, arguments).nice("-n", "10");
     }
 
     private void run(Tool tool, Tool.Listener listener) throws IOException {

@@ -1,10 +1,7 @@
 package dev.belay.qemu.backup;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.qemu.host.StoredJson;
 import dev.belay.replica.HypervisorException;
-import java.io.IOException;
-import java.io.InputStream;
 import java.util.BitSet;
 
 /**
@@ -19,25 +16,18 @@ final class DataMap {
     private long size;
     private long dataBytes;
 
-    /** Reads the output of {@code qemu-img map --output=json}. */
-    void read(InputStream output) throws IOException {
-        try (var extents =
-                StoredJson.MAPPER.readerFor(JsonNode.class).<JsonNode>readValues(output)) {
-            while (extents.hasNextValue()) {
-                var extent = extents.nextValue();
-                long length = extent.path("length").asLong();
-                // A gap would silently be left out of the backup.
-                if (extent.path("start").asLong(-1) != size || length <= 0) {
-                    throw new HypervisorException(
-                            "qemu-img reported an invalid extent: " + extent, true);
-                }
-                if (!extent.path("zero").asBoolean()) {
-                    chunks.set(chunkAt(size), chunkAt(size + length - 1) + 1);
-                    dataBytes += length;
-                }
-                size += length;
-            }
+    /** Adds the next extent that {@code qemu-img map} reports. */
+    void add(JsonNode extent) {
+        long length = extent.path("length").asLong();
+        // A gap would silently be left out of the backup.
+        if (extent.path("start").asLong(-1) != size || length <= 0) {
+            throw new HypervisorException("qemu-img reported an invalid extent: " + extent, true);
         }
+        if (!extent.path("zero").asBoolean()) {
+            chunks.set(chunkAt(size), chunkAt(size + length - 1) + 1);
+            dataBytes += length;
+        }
+        size += length;
     }
 
     static int chunkAt(long offset) {

@@ -3,10 +3,7 @@ package dev.belay.qemu.disk;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.host.StoredJson;
 import java.io.IOException;
-import java.io.InputStream;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
@@ -41,29 +38,24 @@ public final class BlockMap {
             Consumer<Range> ranges,
             Tool.Listener listener)
             throws IOException {
-        var command = new ArrayList<>(List.of(settings.img().toString(), "map", "--output=json"));
-        command.addAll(image);
-        return Tool.of(command).withOutput(output -> parse(output, ranges)).run(listener);
+        return QemuImgCommand.of(settings, "map", "--output=json")
+                .with(image.toArray(String[]::new))
+                .readingExtents(extent -> {
+                    if (extent.path("data").asBoolean()) {
+                        ranges.accept(parse(extent));
+                    }
+                })
+                .run(listener);
     }
 
-    private static void parse(InputStream output, Consumer<Range> ranges) throws IOException {
-        try (var all = StoredJson.MAPPER.readerFor(JsonNode.class).<JsonNode>readValues(output)) {
-            while (all.hasNextValue()) {
-                var range = all.nextValue();
-                long length = range.path("length").asLong();
-                if (range.path("data").asBoolean()) {
-                    ranges.accept(
-                            new Range(
-                                    range.path("start").asLong(),
-                                    length,
-                                    range.path("depth").asInt(),
-                                    range.has("offset")
-                                            ? range.path("offset").asLong() + length
-                                            : 0,
-                                    range.path("zero").asBoolean(),
-                                    range.path("compressed").asBoolean()));
-                }
-            }
-        }
+    private static Range parse(JsonNode range) {
+        long length = range.path("length").asLong();
+        return new Range(
+                range.path("start").asLong(),
+                length,
+                range.path("depth").asInt(),
+                range.has("offset") ? range.path("offset").asLong() + length : 0,
+                range.path("zero").asBoolean(),
+                range.path("compressed").asBoolean());
     }
 }

@@ -1,7 +1,6 @@
 package dev.belay.qemu.disk;
 
 import dev.belay.model.Firmware;
-import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -9,7 +8,6 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.util.Arrays;
-import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.IntStream;
@@ -42,20 +40,9 @@ public enum BootLayout {
             var head = Files.createTempFile("belay-boot", ".raw");
             try {
                 var result =
-                        Tool.run(
-                                settings.patience(),
-                                List.of(
-                                        settings.img().toString(),
-                                        "dd",
-                                        "-U",
-                                        "-f",
-                                        format,
-                                        "-O",
-                                        "raw",
-                                        "bs=" + HEAD,
-                                        "count=1",
-                                        "if=" + image,
-                                        "of=" + head));
+                        QemuImgCommand.of(settings, "dd", "-U", "-f", format, "-O", "raw")
+                                .with("bs=" + HEAD, "count=1", "if=" + image, "of=" + head)
+                                .run(settings.patience());
                 return result.ok() ? of(Files.readAllBytes(head)) : EITHER_OR_UNKNOWN;
             } finally {
                 Files.deleteIfExists(head);

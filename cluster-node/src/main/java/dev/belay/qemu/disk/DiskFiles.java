@@ -9,7 +9,6 @@ import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.SparseFile;
-import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -17,7 +16,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -164,14 +162,13 @@ public final class DiskFiles {
 
     private void create(DiskSpec disk, Path overlay) throws IOException {
         Files.deleteIfExists(overlay);
-        var command =
-                new ArrayList<>(List.of(settings.img().toString(), "create", "-q", "-f", "qcow2"));
-        disk.path().ifPresent(image -> command.addAll(List.of("-b", image, "-F", disk.format())));
-        command.add(overlay.toString());
+        var command = QemuImgCommand.of(settings, "create", "-q", "-f", "qcow2");
+        disk.path().ifPresent(image -> command.with("-b", image, "-F", disk.format()));
+        command.with(overlay.toString());
         if (disk.sizeMiB() > 0) {
-            command.add(disk.sizeMiB() + "M");
+            command.with(disk.sizeMiB() + "M");
         }
-        var result = Tool.run(settings.patience(), command);
+        var result = command.run(settings.patience());
         if (!result.ok()) {
             throw new HypervisorException(
                     "Disk '"

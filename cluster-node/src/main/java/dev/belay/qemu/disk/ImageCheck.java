@@ -115,7 +115,7 @@ public final class ImageCheck {
         for (int depth = 0; depth < MOST_BACKING_FILES && file.startsWith("/"); depth++) {
             var info = disk.kind().isMade() ? info(file, format, false) : info(file, format);
             var why =
-                    QemuImg.isLocked(info.result())
+                    QemuImgCommand.isLocked(info.result())
                             ? Optional.of(
                                     "is in use: another program has it open for writing. Stop that program or use a copy of the file.")
                             : end.trouble(Path.of(file), info.told().path("format").asText(format));
@@ -203,15 +203,14 @@ public final class ImageCheck {
      * @param mayBeInUse whether a program that writes to it, here or elsewhere, is no trouble
      */
     private Info info(String path, String format, boolean mayBeInUse) {
-        var words = new ArrayList<>(List.of(settings.img().toString(), "info", "--output=json"));
+        var command = QemuImgCommand.of(settings, "info", "--output=json");
         if (mayBeInUse) {
-            words.add("-U");
+            command.with("-U");
         }
         if (!format.isEmpty()) {
-            words.addAll(List.of("-f", format));
+            command.with("-f", format);
         }
-        words.add(path);
-        var result = Tool.run(settings.patience(), words);
+        var result = command.with(path).run(settings.patience());
         try {
             return new Info(
                     result, StoredJson.MAPPER.readTree(result.ok() ? result.output() : "{}"));

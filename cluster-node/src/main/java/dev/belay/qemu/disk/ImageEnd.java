@@ -11,7 +11,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -55,12 +54,12 @@ public final class ImageEnd {
                 image,
                 format,
                 command -> {
-                    var result = Tool.run(CHECK, command);
+                    var result = command.run(CHECK);
                     return result.status() < 0 || isWhole(result);
                 });
     }
 
-    private Optional<String> trouble(Path image, String format, Predicate<List<String>> passes) {
+    private Optional<String> trouble(Path image, String format, Predicate<QemuImgCommand> passes) {
         try {
             if (!Files.isRegularFile(image) || !FORMATS.contains(format)) {
                 return Optional.empty();
@@ -81,7 +80,7 @@ public final class ImageEnd {
 
     /** Like {@link #trouble}, but takes as long as the image needs. */
     Optional<String> troubleWithoutLimit(Path image, String format) {
-        return trouble(image, format, command -> isWhole(Tool.of(command).run()));
+        return trouble(image, format, command -> isWhole(command.tool().run()));
     }
 
     /** Keeps a guest that never ran from beginning with half a disk. */
@@ -101,12 +100,12 @@ public final class ImageEnd {
      * Has QEMU look at all tables, as after a crash an image may count bytes that it does not use.
      * One that a guest is writing to has an end that moves.
      */
-    private List<String> checkCommand(Path image) {
-        return List.of(settings.img().toString(), "check", "-q", "-f", "qcow2", image.toString());
+    private QemuImgCommand checkCommand(Path image) {
+        return QemuImgCommand.of(settings, "check", "-q", "-f", "qcow2", image.toString());
     }
 
     private static boolean isWhole(Tool.Result said) {
-        return WHOLE.contains(said.status()) || QemuImg.isLocked(said);
+        return WHOLE.contains(said.status()) || QemuImgCommand.isLocked(said);
     }
 
     private static String size(long bytes, long difference) {

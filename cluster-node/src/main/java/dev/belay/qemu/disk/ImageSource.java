@@ -3,14 +3,12 @@ package dev.belay.qemu.disk;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.host.StoredJson;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -157,31 +155,24 @@ public final class ImageSource {
         if (source.medium()) {
             return source.size();
         }
-        var measure = List.of("measure", "--output=json", "-O", "qcow2", "-f", source.format());
-        return run(source.file(), measure, Tool.STALL_LIMIT, listener)
-                .path("required")
-                .asLong();
+        var measure =
+                QemuImgCommand.of(settings, "measure", "--output=json", "-O", "qcow2")
+                        .with("-f", source.format());
+        return run(source.file(), measure, Tool.STALL_LIMIT, listener).path("required").asLong();
     }
 
     private JsonNode info(Path file, String... format) throws IOException {
-        var words = new ArrayList<>(List.of("info", "--output=json"));
-        words.addAll(List.of(format));
-        return run(file, words, settings.patience(), _ -> {});
+        var info = QemuImgCommand.of(settings, "info", "--output=json").with(format);
+        return run(file, info, settings.patience(), _ -> {});
     }
 
     private JsonNode run(
-            Path file, List<String> words, Duration stallLimit, Tool.Listener listener)
+            Path file, QemuImgCommand command, Duration stallLimit, Tool.Listener listener)
             throws IOException {
-        var command = new ArrayList<>(List.of(settings.img().toString()));
-        command.addAll(words);
-        command.add(file.toString());
         var json = new CompletableFuture<JsonNode>();
-        var said =
-                Tool.of(command)
-                        .withStallLimit(stallLimit)
-                        .withOutput(output -> json.complete(StoredJson.MAPPER.readTree(output)))
-                        .run(listener);
-        if (QemuImg.isLocked(said)) {
+        var tool = command.with(file.toString()).readingJson(json::complete);
+        var said = tool.withStallLimit(stallLimit).run(listener);
+        if (QemuImgCommand.isLocked(said)) {
             throw refusal(
                     file,
                     "is in use: another program has it open for writing. Stop that program or add a copy of the file.");

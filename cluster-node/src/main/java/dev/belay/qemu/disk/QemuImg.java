@@ -14,8 +14,6 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Optional;
 
 /** What {@code qemu-img} does for legs. Each step fails with the disk's name. Blocks. */
@@ -28,9 +26,8 @@ public final class QemuImg {
     /** The unit in which {@link #dataBytes} counts. */
     private static final long CLUSTER = 64 * 1024;
 
-    private final String program;
+    private final QemuSettings settings;
     private final ImageEnd end;
-    private final Duration patience;
     private final CopyWatch watch;
 
     public QemuImg(QemuSettings settings) {
@@ -39,9 +36,8 @@ public final class QemuImg {
 
     public QemuImg(QemuSettings settings, CopyWatch watch) {
         this.watch = watch;
-        program = settings.img().toString();
+        this.settings = settings;
         end = new ImageEnd(settings);
-        patience = settings.patience();
     }
 
     /** In bytes: as large as its image, and as it shall be at least. */
@@ -88,7 +84,7 @@ public final class QemuImg {
 
     /** Describes an image and each of its backing files, topmost first. */
     JsonNode chain(DiskSpec disk, String image) {
-        return told(patience, disk, image, "info", "--backing-chain");
+        return told(settings.patience(), disk, image, "info", "--backing-chain");
     }
 
     private JsonNode told(DiskSpec disk, String image, String... command) {
@@ -96,15 +92,11 @@ public final class QemuImg {
     }
 
     private JsonNode told(Duration stallLimit, DiskSpec disk, String image, String... command) {
-        var words = new ArrayList<>(List.of(program));
-        words.addAll(List.of(command));
-        words.addAll(List.of("-U", "--output=json", "-f", disk.format(), image));
-        var result =
-                run(
-                        "be read from " + image,
-                        disk.name(),
-                        Tool.of(words).withStallLimit(stallLimit),
-                        0);
+        var tool =
+                QemuImgCommand.of(settings, command)
+                        .with("-U", "--output=json", "-f", disk.format(), image)
+                        .tool();
+        var result = run("be read from " + image, disk.name(), tool.withStallLimit(stallLimit), 0);
         try {
             return StoredJson.MAPPER.readTree(result);
         } catch (JsonProcessingException e) {
@@ -128,26 +120,13 @@ public final class QemuImg {
                     true);
         }
         try {
-            run(
-                    "be copied from " + image,
-                    disk.name(),
-                    Tool.of(
-                            List.of(
-                                    program,
-                                    "convert",
-                                    "-p",
-                                    "-W",
-                                    "-S",
-                                    Long.toString(smallestHole(needed, size(disk), free)),
-                                    "-f",
-                                    disk.format(),
-                                    "-O",
-                                    "raw",
-                                    "-t",
-                                    cache(to),
-                                    image,
-                                    to.toString())),
-                    needed);
+            var convert =
+                    QemuImgCommand.convert(settings)
+                            .with("-W", "-S", Long.toString(smallestHole(needed, size(disk), free)))
+                            .with("-f", disk.format(), "-O", "raw")
+                            .directWrites(DiskFiles.bypassesCache(Files.createFile(to)))
+                            .with(image, to.toString());
+            run("be copied from " + image, disk.name(), convert.tool(), needed);
         } catch (HypervisorException e) {
             Files.deleteIfExists(to);
             throw e;
@@ -161,37 +140,16 @@ public final class QemuImg {
     }
 
     /**
-     * How QEMU writes a new file. Past the cache, where that can be: otherwise gigabytes would wait
-     * there to be written at once, and a disk that is busy with them answers nobody for seconds. It
-     * would count as one that has failed.
-     */
-    private static String cache(Path file) throws IOException {
-        Files.createFile(file);
-        return DiskFiles.bypassesCache(file) ? "none" : "writeback";
-    }
-
-    /**
      * Makes an empty one that finds what is below it also when their folder is moved.
      *
      * @param below in the same folder
      */
     void overlay(DiskSpec disk, Path overlay, Path below, String format) {
-        run(
-                "be set up with overlay " + overlay,
-                disk.name(),
-                Tool.of(
-                        List.of(
-                                program,
-                                "create",
-                                "-q",
-                                "-f",
-                                "qcow2",
-                                "-b",
-                                below.getFileName().toString(),
-                                "-F",
-                                format,
-                                overlay.toString())),
-                0);
+        var create =
+                QemuImgCommand.of(settings, "create", "-q", "-f", "qcow2")
+                        .with("-b", below.getFileName().toString(), "-F", format)
+                        .with(overlay.toString());
+        run("be set up with overlay " + overlay, disk.name(), create.tool(), 0);
     }
 
     /**
@@ -217,17 +175,9 @@ public final class QemuImg {
 
     /** Writes an overlay into what is below it. */
     void commit(String disk, Path overlay) {
-        run(
-                "be merged with overlay " + overlay,
-                disk,
-                Tool.of(
-                        List.of(program, "commit", "-p", "-d", "-f", "qcow2", overlay.toString())),
-                overlay.toFile().length());
-    }
-
-    /** Whether it did nothing because another program has the image open and writes to it. */
-    static boolean isLocked(Tool.Result said) {
-        return !said.ok() && said.output().contains(" lock");
+        var commit =
+                QemuImgCommand.of(settings, "commit", "-p", "-d", "-f", "qcow2", overlay.toString());
+        run("be merged with overlay " + overlay, disk, commit.tool(), overlay.toFile().length());
     }
 
     /** Reports progress unless {@code totalBytes} is 0. */

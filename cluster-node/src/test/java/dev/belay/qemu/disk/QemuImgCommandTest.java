@@ -1,0 +1,43 @@
+package dev.belay.qemu.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.qemu.TestProgram;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.host.TestSettings;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class QemuImgCommandTest {
+    private static QemuSettings withFakeProgram(Path directory, String script) {
+        var settings = TestSettings.in(directory).build();
+        TestProgram.write(settings.img(), "#!/bin/sh\n" + script + "\n");
+        return settings;
+    }
+
+    @Test
+    void passesArgumentsInOrderAtALowPriority(@TempDir Path directory) {
+        var command =
+                QemuImgCommand.convert(withFakeProgram(directory, "printf '%s|' \"$@\"; nice"))
+                        .nice("-n", "39")
+                        .withoutSmallHoles()
+                        .directWrites(true)
+                        .with("my disk");
+        assertThat(command.tool().run().output()).isEqualTo("convert|-p|-S|1M|-t|none|my disk|19\n");
+    }
+
+    @Test
+    void streamsExtentsSeparatelyFromWarnings(@TempDir Path directory) {
+        var settings =
+                withFakeProgram(directory, "echo slow >&2; echo '[{\"start\":0},{\"start\":512}]'");
+        var starts = new ArrayList<Integer>();
+        var result =
+                QemuImgCommand.of(settings, "map")
+                        .readingExtents(extent -> starts.add(extent.path("start").asInt()))
+                        .run();
+        assertThat(starts).containsExactly(0, 512);
+        assertThat(result.output()).isEqualTo("slow\n");
+    }
+}
