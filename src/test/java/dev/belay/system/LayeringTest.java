@@ -182,7 +182,7 @@ class LayeringTest {
         return seen.contains(to);
     }
 
-    /** top → pair → replica → disk, network, qmp → host; uplink → network. */
+    /** top → pair → replica → disk, network, qmp → host; disk → image; uplink → network. */
     @Test
     void whatRunsQemuKnowsOnlyWhatIsBelowIt() {
         layeredArchitecture()
@@ -197,6 +197,8 @@ class LayeringTest {
                 .definedBy("dev.belay.qemu.replica")
                 .layer("disk")
                 .definedBy("dev.belay.qemu.disk")
+                .layer("image")
+                .definedBy("dev.belay.qemu.image")
                 .layer("network")
                 .definedBy("dev.belay.qemu.network")
                 .layer("qmp")
@@ -214,6 +216,8 @@ class LayeringTest {
                 .whereLayer("replica")
                 .mayOnlyBeAccessedByLayers("top", "pair")
                 .whereLayer("disk")
+                .mayOnlyAccessLayers("image", "host")
+                .whereLayer("image")
                 .mayOnlyAccessLayers("host")
                 .whereLayer("network")
                 .mayOnlyAccessLayers("host")

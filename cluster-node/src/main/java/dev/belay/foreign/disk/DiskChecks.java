@@ -2,7 +2,7 @@ package dev.belay.foreign.disk;
 
 import dev.belay.foreign.ForeignVm;
 import dev.belay.foreign.ImportException;
-import dev.belay.qemu.disk.ImageContent;
+import dev.belay.qemu.image.ImageContent;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -1,8 +1,8 @@
 package dev.belay.qemu.backup;
 
 import dev.belay.os.Tool;
-import dev.belay.qemu.disk.QemuImgCommand;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.image.QemuImgCommand;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -2,6 +2,7 @@ package dev.belay.qemu.disk;
 
 import dev.belay.model.Firmware;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.image.QemuImgCommand;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

@@ -10,6 +10,8 @@ import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.SparseFile;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.image.ImageEnd;
+import dev.belay.qemu.image.QemuImgCommand;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.channels.FileChannel;

@@ -8,6 +8,8 @@ import dev.belay.model.DiskSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.StoredJson;
+import dev.belay.qemu.image.ImageEnd;
+import dev.belay.qemu.image.QemuImgCommand;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.io.UncheckedIOException;

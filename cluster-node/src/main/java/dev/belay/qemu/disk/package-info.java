@@ -1,4 +1,4 @@
-/** The files behind VM disks: images, overlays and the local copies (legs) of mirrored disks. */
+/** The files behind VM disks: overlays and the local copies (legs) of mirrored disks. */
 @NullMarked
 package dev.belay.qemu.disk;
 

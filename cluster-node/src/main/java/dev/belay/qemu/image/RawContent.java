@@ -1,4 +1,4 @@
-package dev.belay.qemu.disk;
+package dev.belay.qemu.image;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -1,9 +1,9 @@
-package dev.belay.qemu.disk;
+package dev.belay.qemu.image;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.qemu.disk.ImageContent.Foreign;
-import dev.belay.qemu.disk.ImageContent.Other;
+import dev.belay.qemu.image.ImageContent.Foreign;
+import dev.belay.qemu.image.ImageContent.Other;
 import java.nio.charset.StandardCharsets;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;

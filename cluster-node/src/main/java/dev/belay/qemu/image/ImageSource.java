@@ -1,4 +1,4 @@
-package dev.belay.qemu.disk;
+package dev.belay.qemu.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.os.Tool;

@@ -1,4 +1,4 @@
-package dev.belay.qemu.disk;
+package dev.belay.qemu.image;
 
 import dev.belay.model.DiskSpec;
 import dev.belay.os.Tool;
@@ -23,6 +23,8 @@ import java.util.function.Predicate;
  * no longer than a small one. Blocks.
  */
 public final class ImageEnd {
+    static final long MIB = 1024 * 1024;
+
     /** A server that is asked whether it can run a VM has three seconds for all of the answer. */
     private static final Duration CHECK = Duration.ofMillis(1_500);
 
@@ -84,7 +86,7 @@ public final class ImageEnd {
     }
 
     /** Keeps a guest that never ran from beginning with half a disk. */
-    void refuseCutOff(DiskSpec disk) {
+    public void refuseCutOff(DiskSpec disk) {
         disk.path()
                 .flatMap(image -> troubleWithoutLimit(Path.of(image), disk.format()))
                 .ifPresent(why -> {
@@ -109,7 +111,7 @@ public final class ImageEnd {
     }
 
     private static String size(long bytes, long difference) {
-        return difference < QemuImg.MIB ? bytes + " bytes" : bytes / QemuImg.MIB + " MiB";
+        return difference < MIB ? bytes + " bytes" : bytes / MIB + " MiB";
     }
 
     private static long least(Path image, String format) throws IOException {

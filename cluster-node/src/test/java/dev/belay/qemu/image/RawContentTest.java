@@ -1,4 +1,4 @@
-package dev.belay.qemu.disk;
+package dev.belay.qemu.image;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

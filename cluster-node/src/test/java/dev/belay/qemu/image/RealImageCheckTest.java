@@ -1,4 +1,4 @@
-package dev.belay.qemu.disk;
+package dev.belay.qemu.image;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -6,9 +6,9 @@ import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.QemuLab;
-import dev.belay.qemu.disk.ImageCheck.Format;
-import dev.belay.qemu.disk.ImageCheck.Unfit;
 import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.image.ImageCheck.Format;
+import dev.belay.qemu.image.ImageCheck.Unfit;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;

@@ -1,4 +1,4 @@
-package dev.belay.qemu.disk;
+package dev.belay.qemu.image;
 
 import dev.belay.input.Fields;
 import java.nio.charset.Charset;

@@ -1,4 +1,4 @@
-package dev.belay.qemu.disk;
+package dev.belay.qemu.image;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -92,10 +92,10 @@ public final class ImageCheck {
         if (size <= 0) {
             problems.add(what + " is empty.");
         }
-        if (disk.sizeMiB() > 0 && disk.sizeMiB() * QemuImg.MIB < size) {
+        if (disk.sizeMiB() > 0 && disk.sizeMiB() * ImageEnd.MIB < size) {
             problems.add(
                     "%s is %d MiB, but sizeMiB is %d. A disk cannot be smaller than its image. Increase sizeMiB or omit it."
-                            .formatted(what, Math.ceilDiv(size, QemuImg.MIB), disk.sizeMiB()));
+                            .formatted(what, Math.ceilDiv(size, ImageEnd.MIB), disk.sizeMiB()));
         }
         missingBelow(info.told())
                 .ifPresent(missing ->
