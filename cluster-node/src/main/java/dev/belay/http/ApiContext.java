@@ -21,9 +21,8 @@ public record ApiContext(
     }
 
     /** Answers with what this node knows, and says whether that may be out of date. */
-    public CompletionStage<HttpResponse> show(Object value) {
-        return CompletableFuture.completedFuture(
-                Answers.json(200, value, Answers.current(reader.isCurrent())));
+    public HttpResponse show(Object value) {
+        return Answers.json(200, value, Answers.current(reader.isCurrent()));
     }
 
     public <S> S state(Singleton<?, ?, S> singleton) {

@@ -12,7 +12,7 @@ import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Carries wishes to entities, and says honestly when it does not know what became of one. */
+/** Carries wishes to entities, and says honestly when it does not know what became of one. Blocks. */
 public record Carrier(Duration patience) {
     private static final Logger log = LoggerFactory.getLogger(Carrier.class);
 
@@ -27,35 +27,25 @@ public record Carrier(Duration patience) {
         }
     }
 
-    public <S> CompletionStage<S> carry(
+    public <S> S carry(
             Wish wish,
             CompletionStage<Reply<S>> asked,
             Function<Reply.Refused<S>, Problem> refused) {
-        return told(wish, within(asked), refused);
+        return told(wish, () -> within(asked), refused);
     }
 
-    private <S> CompletionStage<S> told(
+    private <S> S told(
             Wish wish,
-            CompletionStage<Reply<S>> answer,
+            Supplier<Reply<S>> answer,
             Function<Reply.Refused<S>, Problem> refused) {
-        return answer.exceptionallyCompose(
-                        thrown -> {
-                            log.warn("{} -> outcome unknown", wish.what(), thrown);
-                            return CompletableFuture.failedFuture(
-                                    new ProblemException(unknown(wish, thrown)));
-                        })
-                .thenApply(outcome ->
-                        switch (outcome) {
-                            case Reply.Done<S>(var state) -> {
-                                log.info("{} -> done", wish.what());
-                                yield state;
-                            }
-                            case Reply.Refused<S> no -> {
-                                log.info("{} -> {}", wish.what(), no);
-                                throw new ProblemException(refused.apply(no));
-                            }
-                        });
-    }
+Reply<S> outcome;
+try { outcome = answer.get(); } catch (RuntimeException e) {
+log.warn("{} -> outcome unknown", wish.what(), e);
+throw new ProblemException(unknown(wish, e));
+}
+log.info("{} -> {}", wish.what(), outcome instanceof Reply.Done ? "done" : outcome);
+return done(outcome, refused);
+}
 
     /**
      * The same, for a wish whose success can be seen. If no answer came within a third of the
@@ -64,7 +54,7 @@ public record Carrier(Duration patience) {
      *
      * @param look tells what holds now, if that is what the wish was for
      */
-    public <S> CompletionStage<S> carry(
+    public <S> S carry(
             Wish wish,
             CompletionStage<Reply<S>> asked,
             Supplier<CompletionStage<Optional<S>>> look,
@@ -82,7 +72,7 @@ public record Carrier(Duration patience) {
                                                 state -> answer.complete(new Reply.Done<>(state))));
                     }
                 });
-        return told(wish, answer, refused);
+        return told(wish, () -> Handlers.await(answer), refused);
     }
 
     /** What was asked for, or the problem that says why not. */
@@ -93,12 +83,14 @@ public record Carrier(Duration patience) {
         };
     }
 
-    public <T> CompletionStage<T> within(CompletionStage<T> stage) {
-        // A copy: the time-out is ours and must not complete the owner's future.
-        return stage.toCompletableFuture()
-                .copy()
-                .orTimeout(patience.toMillis(), TimeUnit.MILLISECONDS);
-    }
+    public <T> T within(CompletionStage<T> stage) {
+return Handlers.await(stage, patience);
+}
+
+/** Like {@link #within}, but reports every failure as {@code not-answering}. */
+public <T> T answered(CompletionStage<T> question) {
+try { return within(question); } catch (RuntimeException e) { throw new ProblemException(Faults.notAnswering(e)); }
+}
 
     private Problem unknown(Wish wish, Throwable thrown) {
         return new Problem(

@@ -88,7 +88,7 @@ public final class HttpApi extends AllDirectives {
      * Starts something. What it throws at once fails the stage, too, so that there is one way for
      * failures.
      */
-    static <T> CompletionStage<T> caught(Supplier<CompletionStage<T>> start) {
+    private static <T> CompletionStage<T> caught(Supplier<CompletionStage<T>> start) {
         return CompletableFuture.completedFuture(start).thenCompose(Supplier::get);
     }
 

@@ -18,9 +18,9 @@ final class OpenApiResource implements Resource {
         routes.on("openApi", this::show);
     }
 
-    private CompletionStage<HttpResponse> show(HttpRequest request) {
+    private HttpResponse show(HttpRequest request) {
         Query.of(request);
-        return CompletableFuture.completedFuture(Answers.yaml(text));
+        return Answers.yaml(text);
     }
 
     private static String text() {

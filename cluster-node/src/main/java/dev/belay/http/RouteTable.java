@@ -1,5 +1,6 @@
 package dev.belay.http;
 
+import java.util.function.Supplier;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import dev.belay.decision.access.Role;
@@ -40,6 +41,9 @@ public final class RouteTable extends AllDirectives {
     private static final List<Operation> OPERATIONS = read();
 
     private final Map<String, Function<HttpRequest, Route>> handlers = new HashMap<>();
+private final Handlers reads = new Handlers();
+private final Handlers changes = new Handlers();
+private final Handlers unauthenticated = new Handlers();
 
     /**
      * One operation of the OpenAPI document.
@@ -92,30 +96,34 @@ public final class RouteTable extends AllDirectives {
         }
     }
 
-    public void on(
-            String operationId, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
-        onStream(
-                operationId,
-                request ->
-                        completeWithFuture(
-                                HttpApi.caught(() -> handler.apply(request))
-                                        .exceptionally(thrown -> HttpApi.answer(request, thrown))));
-    }
+    /** Adds a handler that may block. See {@link Handlers}. */
+public void on(
+            String operationId, Function<HttpRequest, HttpResponse> handler) {
+var operation = operation(operationId);
+var group = operation.isForAnybody() ? unauthenticated : operation.method().equals(HttpMethods.GET) ? reads : changes;
+onStream(operationId, request -> {
+Supplier<HttpResponse> work = () -> handler.apply(request);
+// An upload can take hours, and has a limit of its own.
+var response = operationId.equals(HttpApi.UPLOAD) ? Handlers.start(work) : group.submit(work);
+return completeWithFuture(response.exceptionally(thrown -> HttpApi.answer(request, thrown)));
+});
+}
+
+/** Adds a handler that never blocks, and that must answer however busy the others are. */
+public void onImmediate(String operationId, Function<HttpRequest, HttpResponse> handler) {
+onStream(operationId, request -> complete(handler.apply(request)));
+}
 
     /** Adds a handler that gets the {@code {name}} in the path. */
     public void onNamed(
             String operationId,
-            BiFunction<String, HttpRequest, CompletionStage<HttpResponse>> handler) {
+            BiFunction<String, HttpRequest, HttpResponse> handler) {
         on(operationId, request -> handler.apply(name(request), request));
     }
 
-    /** Adds a handler that negotiates its content type. */
+    /** Adds a handler that negotiates its content type. It must not block. */
     public void onStream(String operationId, Function<HttpRequest, Route> handler) {
-        if (OPERATIONS.stream().noneMatch(operation -> operation.id().equals(operationId))) {
-            throw new IllegalStateException(
-                    "openapi.yaml has no operation " + operationId + " with an x-role");
-        }
-        if (handlers.put(operationId, handler) != null) {
+        if (handlers.put(operation(operationId).id(), handler) != null) {
             throw new IllegalStateException("Operation " + operationId + " has two handlers");
         }
     }
@@ -173,7 +181,11 @@ public final class RouteTable extends AllDirectives {
         }
     }
 
-    private static Operation operation(String path, String method, JsonNode described) {
+    private static Operation operation(String id) {
+return OPERATIONS.stream().filter(operation -> operation.id().equals(id)).findFirst().orElseThrow(() -> new IllegalStateException("openapi.yaml has no operation " + id + " with an x-role"));
+}
+
+private static Operation operation(String path, String method, JsonNode described) {
         var role = described.path("x-role").asText();
         return new Operation(
                 described.path("operationId").asText(),

@@ -174,17 +174,17 @@ public final class Tasks {
 
     /**
      * Chains two operations: the second replaces the first one's last line. If it cannot begin,
-     * that is the error.
+     * that is the error. The function may block.
      */
     public static Source<Progress, ?> then(
             Source<Progress, ?> first,
-            Function<Progress, CompletionStage<Source<Progress, ?>>> second) {
+            Function<Progress, Source<Progress, ?>> second) {
         return first.flatMapConcat(step -> {
             if (!step.done()) {
                 return Source.single(step);
             }
             var warning = Source.from(step.warning().map(Progress::ofWarning).stream().toList());
-            var next = HttpApi.caught(() -> second.apply(step)).exceptionally(Tasks::error);
+            var next = Handlers.<Source<Progress, ?>>start(() -> second.apply(step)).exceptionally(Tasks::error);
             return warning.concat(
                     Source.completionStage(next)
                             .flatMapConcat(lines ->

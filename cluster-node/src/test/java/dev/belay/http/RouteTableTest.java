@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 /** A node does not start unless its handlers are exactly the operations of the OpenAPI document. */
 class RouteTableTest {
     private static Resource handling(String operationId) {
-        return routes -> routes.on(operationId, _ -> new CompletableFuture<>());
+        return routes -> routes.on(operationId, _ -> Answers.text(""));
     }
 
     @Test

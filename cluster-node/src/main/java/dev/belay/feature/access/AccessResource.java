@@ -104,19 +104,19 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
         routes.onNamed("removeToken", this::removeToken);
     }
 
-    private CompletionStage<HttpResponse> users(HttpRequest request) {
+    private HttpResponse users(HttpRequest request) {
         Query.of(request);
         var now = Instant.now();
         return api.show(
                 store.accounts().users().stream().map(user -> UserView.of(user, now)).toList());
     }
 
-    private CompletionStage<HttpResponse> tokens(HttpRequest request) {
+    private HttpResponse tokens(HttpRequest request) {
         Query.of(request);
         return api.show(store.accounts().tokens().stream().map(TokenView::of).toList());
     }
 
-    private CompletionStage<HttpResponse> addUser(HttpRequest request) {
+    private HttpResponse addUser(HttpRequest request) {
         Query.of(request);
         var word = Secrets.invitation();
         var wish =
@@ -126,9 +126,8 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                         fields ->
                                 new AccessInput.AddUser(
                                         name(fields), may(fields), Secrets.ofInvitation(word)));
-        return carry(Caller.of(request), "add user " + wish.name(), "/api/v1/users", wish)
-                .thenApply(_ ->
-                        Answers.json(
+        carry(Caller.of(request), "add user " + wish.name(), "/api/v1/users", wish);
+return Answers.json(
                                 201,
                                 new InvitationView(
                                         wish.name(),
@@ -136,20 +135,19 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                                         wish.may().vms(),
                                         word + fingerprint(),
                                         ownApi(),
-                                        Instant.now().plus(AccessLife.INVITATION_LASTS))));
+                                        Instant.now().plus(AccessLife.INVITATION_LASTS)));
     }
 
-    private CompletionStage<HttpResponse> resetPassword(String name, HttpRequest request) {
+    private HttpResponse resetPassword(String name, HttpRequest request) {
         Query.of(request);
         var word = Secrets.invitation();
-        return carry(
+        var accounts = carry(
                         Caller.of(request),
                         "reset the password of " + Fields.shown(name),
                         "/api/v1/users",
-                        new AccessInput.ResetPassword(name, Secrets.ofInvitation(word)))
-                .thenApply(accounts -> accounts.user(name).orElseThrow().may())
-                .thenApply(may ->
-                        Answers.json(
+                        new AccessInput.ResetPassword(name, Secrets.ofInvitation(word)));
+var may = accounts.user(name).orElseThrow().may();
+return Answers.json(
                                 200,
                                 new InvitationView(
                                         name,
@@ -157,10 +155,10 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                                         may.vms(),
                                         word + fingerprint(),
                                         ownApi(),
-                                        Instant.now().plus(AccessLife.INVITATION_LASTS))));
+                                        Instant.now().plus(AccessLife.INVITATION_LASTS)));
     }
 
-    private CompletionStage<HttpResponse> issueToken(HttpRequest request) {
+    private HttpResponse issueToken(HttpRequest request) {
         Query.of(request);
         var word = Secrets.token();
         var wish =
@@ -178,36 +176,35 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                                                         (int) AccessLife.LONGEST_TOKEN.toSeconds(),
                                                         Optional.empty())),
                                         Secrets.secret(word)));
-        return carry(Caller.of(request), "create token " + wish.name(), "/api/v1/tokens", wish)
-                .thenApply(_ ->
-                        Answers.json(
+        carry(Caller.of(request), "create token " + wish.name(), "/api/v1/tokens", wish);
+return Answers.json(
                                 201,
                                 new NewToken(
                                         wish.name(),
                                         wish.may().role(),
                                         wish.may().vms(),
                                         word,
-                                        Instant.now().plus(wish.length()))));
+                                        Instant.now().plus(wish.length())));
     }
 
-    private CompletionStage<HttpResponse> removeUser(String name, HttpRequest request) {
+    private HttpResponse removeUser(String name, HttpRequest request) {
         Query.of(request);
-        return carry(
+        carry(
                         Caller.of(request),
                         "remove user " + Fields.shown(name),
                         "/api/v1/users",
-                        new AccessInput.RemoveUser(name))
-                .thenApply(_ -> Answers.json(200, Map.of("removed", name)));
+                        new AccessInput.RemoveUser(name));
+return Answers.json(200, Map.of("removed", name));
     }
 
-    private CompletionStage<HttpResponse> removeToken(String name, HttpRequest request) {
+    private HttpResponse removeToken(String name, HttpRequest request) {
         Query.of(request);
-        return carry(
+        carry(
                         Caller.of(request),
                         "remove token " + Fields.shown(name),
                         "/api/v1/tokens",
-                        new AccessInput.RemoveToken(name))
-                .thenApply(_ -> Answers.json(200, Map.of("removed", name)));
+                        new AccessInput.RemoveToken(name));
+return Answers.json(200, Map.of("removed", name));
     }
 
     private static String name(Fields fields) {
@@ -264,7 +261,7 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                 .orElse("");
     }
 
-    private CompletionStage<Accounts> carry(
+    private Accounts carry(
             Caller caller, String what, String look, AccessInput wish) {
         if (caller.equals(Caller.ANYBODY.at(caller.from()))) {
             throw new ProblemException(

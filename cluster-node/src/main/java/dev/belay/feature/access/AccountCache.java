@@ -1,5 +1,7 @@
 package dev.belay.feature.access;
 
+import dev.belay.http.Handlers;
+import java.time.Duration;
 import dev.belay.cluster.ClusterVersion;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.AccessInput;
@@ -29,9 +31,7 @@ public final class AccountCache implements AccountStore {
     /** There are accounts, but nobody is known yet. */
     private static final Accounts UNREAD = new Accounts(1, List.of(), List.of());
 
-    private static final int POLLS = 100;
-    private static final Executor LATER =
-            CompletableFuture.delayedExecutor(20, TimeUnit.MILLISECONDS);
+    private static final Duration CATCH_UP = Duration.ofSeconds(2);
 
     private final NodeContext node;
     private final Runnable begin;
@@ -91,23 +91,18 @@ public final class AccountCache implements AccountStore {
                                     .versionRefusal(ClusterVersion.FIRST + 1)
                                     .orElse("This node has just started. Try again in a moment")));
         }
-        return node.entities()
-                .request(Singletons.ACCOUNTS, request, Optional.of(by))
-                .thenCompose(reply -> onceKnown(reply, POLLS));
+        var reply = node.entities().request(Singletons.ACCOUNTS, request, Optional.of(by));
+return Handlers.start(() -> onceKnown(Handlers.await(reply)));
     }
 
     /**
      * Waits until this node has read the change. Otherwise somebody who has just logged in would be
      * a stranger with the next request. A node that was cut off meanwhile gives up.
      */
-    private CompletionStage<Reply<Accounts>> onceKnown(Reply<Accounts> reply, int polls) {
-        return polls > 0
-                        && reply instanceof Reply.Done<Accounts>(var stored)
-                        && accounts().changes() < stored.changes()
-                ? CompletableFuture.runAsync(() -> {}, LATER)
-                        .thenCompose(_ -> onceKnown(reply, polls - 1))
-                : CompletableFuture.completedFuture(reply);
-    }
+    private Reply<Accounts> onceKnown(Reply<Accounts> reply) {
+if (reply instanceof Reply.Done<Accounts>(var stored)) { Handlers.until(CATCH_UP, () -> accounts().changes() >= stored.changes()); }
+return reply;
+}
 
     void look() {
         if (!ready && canBe()) {

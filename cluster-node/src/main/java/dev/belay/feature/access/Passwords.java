@@ -1,5 +1,6 @@
 package dev.belay.feature.access;
 
+import dev.belay.http.Handlers;
 import dev.belay.decision.access.Secret;
 import dev.belay.http.Limits;
 import dev.belay.http.Problem.Code;
@@ -58,7 +59,7 @@ final class Passwords {
         return one;
     }
 
-    static CompletionStage<Secret> hashed(String password, int clusterVersion) {
+    static Secret hashed(String password, int clusterVersion) {
         return inTurn(() -> {
             var salt = new byte[PasswordHash.SALT_BYTES];
             RANDOM.nextBytes(salt);
@@ -71,7 +72,7 @@ final class Passwords {
      *
      * @param kept empty: there is none. The answer takes as long, so nobody learns who has one
      */
-    static CompletionStage<Boolean> isRight(String password, Optional<Secret> kept) {
+    static boolean isRight(String password, Optional<Secret> kept) {
         return inTurn(() -> {
             var hash = kept.map(Secret::hash).flatMap(PasswordHash::parse);
             if (kept.isPresent() && hash.isEmpty()) {
@@ -82,12 +83,12 @@ final class Passwords {
         });
     }
 
-    private static <T> CompletionStage<T> inTurn(Supplier<T> work) {
+    private static <T> T inTurn(Supplier<T> work) {
         if (!PACE.admitsOneMore()) {
             throw busy();
         }
         try {
-            return CompletableFuture.supplyAsync(work, ONE_AT_A_TIME);
+            return Handlers.await(CompletableFuture.supplyAsync(work, ONE_AT_A_TIME));
         } catch (RejectedExecutionException e) {
             throw busy();
         }

@@ -49,8 +49,7 @@ public final class SessionResource implements Resource {
     /** Leaves room for the whole line that {@code belay user add} prints. */
     private static final int LONGEST_INVITATION = 500;
 
-    private static final CompletionStage<Accounts> NOTHING_TO_DO =
-            CompletableFuture.completedFuture(Accounts.NEW);
+    
 
     private final AccountStore store;
     private final ClusterReader reader;
@@ -113,19 +112,19 @@ public final class SessionResource implements Resource {
         routes.on("closeSession", this::close);
     }
 
-    private CompletionStage<HttpResponse> show(HttpRequest request) {
+    private HttpResponse show(HttpRequest request) {
         Query.of(request);
-        return CompletableFuture.completedFuture(Answers.json(200, view(Caller.of(request))));
+        return Answers.json(200, view(Caller.of(request)));
     }
 
-    private CompletionStage<HttpResponse> open(HttpRequest request) {
+    private HttpResponse open(HttpRequest request) {
         Query.of(request);
         return ((HttpEntity.Strict) request.entity()).getData().isEmpty()
                 ? withToken(request)
                 : withPassword(request);
     }
 
-    private CompletionStage<HttpResponse> withToken(HttpRequest request) {
+    private HttpResponse withToken(HttpRequest request) {
         var authorization = Authenticator.authorization(request);
         if (gate.isToken(authorization)) {
             var session = store.tokenSessions().open();
@@ -140,7 +139,7 @@ public final class SessionResource implements Resource {
         return opened(Caller.ANYBODY, Optional.empty());
     }
 
-    private CompletionStage<HttpResponse> withPassword(HttpRequest request) {
+    private HttpResponse withPassword(HttpRequest request) {
         var attempt =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
@@ -150,11 +149,11 @@ public final class SessionResource implements Resource {
             throw new ProblemException(Authenticator.notYet());
         }
         var word = Secrets.token();
-        return attempt.invitation()
+        var accounts = attempt.invitation()
                 .map(invitation -> choose(attempt, invitation, Authenticator.from(request), word))
-                .orElseGet(() -> logIn(attempt, Authenticator.from(request), word))
-                .thenApply(accounts -> accounts.bearer(Secrets.secret(word), Instant.now()))
-                .thenCompose(bearer -> opened(Caller.of(bearer.orElseThrow()), Optional.of(word)));
+                .orElseGet(() -> logIn(attempt, Authenticator.from(request), word));
+var bearer = accounts.bearer(Secrets.secret(word), Instant.now());
+return opened(Caller.of(bearer.orElseThrow()), Optional.of(word));
     }
 
     private static Attempt attempt(Fields fields) {
@@ -177,7 +176,7 @@ public final class SessionResource implements Resource {
                 fields.text("from", MOST).orElse("browser"));
     }
 
-    private CompletionStage<Accounts> choose(
+    private Accounts choose(
             Attempt attempt, String invitation, String address, String word) {
         var secret = Secrets.ofInvitation(invitation);
         var user = store.accounts().invited(secret, Instant.now());
@@ -187,24 +186,23 @@ public final class SessionResource implements Resource {
                     "This invitation code has already been used, is more than a day old, or is not valid for this cluster. Nothing was changed.",
                     "If you have already set a password, log in with it. Otherwise, ask an admin for a new code: belay user add.");
         }
-        return Passwords.hashed(attempt.password(), reader.version())
-                .thenCompose(password ->
-                        carry(
+        var password = Passwords.hashed(attempt.password(), reader.version());
+return carry(
                                 user.get().name(),
                                 address,
                                 new AccessInput.ChoosePassword(
-                                        secret, password, attempt.from(), Secrets.secret(word))));
+                                        secret, password, attempt.from(), Secrets.secret(word)));
     }
 
-    private CompletionStage<Accounts> logIn(Attempt attempt, String address, String word) {
+    private Accounts logIn(Attempt attempt, String address, String word) {
         var name = attempt.name().orElseThrow();
-        return checked(name, address, attempt.password())
-                .thenCompose(kept -> carry(name, address, logIn(name, kept, attempt, word)));
+        var kept = checked(name, address, attempt.password());
+return carry(name, address, logIn(name, kept, attempt, word));
     }
 
     private record Change(String password, String newPassword) {}
 
-    private CompletionStage<HttpResponse> changePassword(HttpRequest request) {
+    private HttpResponse changePassword(HttpRequest request) {
         Query.of(request);
         var change =
                 RequestBody.read(
@@ -246,20 +244,18 @@ public final class SessionResource implements Resource {
                         Gate.word(Authenticator.authorization(request))
                                 .or(() -> of(request))
                                 .orElse(""));
-        return checked(caller.name(), address, change.password())
-                .thenCompose(old ->
-                        Passwords.hashed(change.newPassword(), reader.version())
-                                .thenCompose(hash ->
-                                        carry(
+        var old = checked(caller.name(), address, change.password());
+var hash = Passwords.hashed(change.newPassword(), reader.version());
+carry(
                                                 caller.name(),
                                                 address,
                                                 new AccessInput.ChangePassword(
-                                                        caller.name(), old, hash, word))))
-                .thenApply(_ -> Answers.json(200, view(caller)));
+                                                        caller.name(), old, hash, word));
+return Answers.json(200, view(caller));
     }
 
     /** Returns the stored hash if the password is right. */
-    private CompletionStage<Secret> checked(String name, String address, String password) {
+    private Secret checked(String name, String address, String password) {
         guesses.begin(name, address)
                 .ifPresent(wait -> {
                     throw new ProblemException(
@@ -269,9 +265,7 @@ public final class SessionResource implements Resource {
                 });
         var user = store.accounts().user(name);
         var kept = user.flatMap(User::password);
-        return compared(name, address, password, kept)
-                .thenApply(isRight -> {
-                    if (!isRight) {
+        if (!compared(name, address, password, kept)) {
                         guesses.wrong(name, user.isPresent(), address);
                         throw new ProblemException(
                                 Code.UNAUTHORIZED,
@@ -280,10 +274,9 @@ public final class SessionResource implements Resource {
                     }
                     guesses.right(name, address);
                     return kept.orElseThrow();
-                });
     }
 
-    private CompletionStage<Boolean> compared(
+    private boolean compared(
             String name, String address, String password, Optional<Secret> kept) {
         try {
             return Passwords.isRight(password, kept);
@@ -297,7 +290,7 @@ public final class SessionResource implements Resource {
         return new AccessInput.LogIn(name, password, attempt.from(), Secrets.secret(word));
     }
 
-    private CompletionStage<Accounts> carry(String name, String address, AccessInput wish) {
+    private Accounts carry(String name, String address, AccessInput wish) {
         var what = wish.getClass().getSimpleName();
         return carrier.carry(
                 new Carrier.Wish(
@@ -309,13 +302,12 @@ public final class SessionResource implements Resource {
                 AccessResource::refused);
     }
 
-    private CompletionStage<HttpResponse> opened(Caller caller, Optional<String> word) {
-        return CompletableFuture.completedFuture(
-                Answers.json(200, view(caller))
+    private HttpResponse opened(Caller caller, Optional<String> word) {
+        return Answers.json(200, view(caller))
                         .addHeaders(
                                 word.map(this::cookie).stream()
                                         .map(HttpHeader.class::cast)
-                                        .toList()));
+                                        .toList());
     }
 
     private HttpHeader cookie(String session) {
@@ -329,7 +321,7 @@ public final class SessionResource implements Resource {
     }
 
     /** Ends the session and deletes its cookie. Tokens themselves stay valid. */
-    private CompletionStage<HttpResponse> close(HttpRequest request) {
+    private HttpResponse close(HttpRequest request) {
         Query.of(request);
         var caller = Caller.of(request);
         var session = callers.tokenSession(request);
@@ -337,30 +329,26 @@ public final class SessionResource implements Resource {
                 Gate.word(Authenticator.authorization(request))
                         .or(() -> of(request).filter(_ -> session.isEmpty()))
                         .filter(_ -> store.accounts().areUsed());
-        CompletionStage<?> revoked =
-                session.isPresent() && store.tokenSessions().isActive(session.get())
-                        ? revoke(caller, session.get())
-                        : NOTHING_TO_DO;
-        return revoked.thenCompose(_ -> login.map(it -> logOut(caller, it)).orElse(NOTHING_TO_DO))
-                .thenApply(_ ->
-                        Answers.json(200, Map.of("open", false))
+        session.filter(store.tokenSessions()::isActive).ifPresent(active -> revoke(caller, active));
+login.ifPresent(it -> logOut(caller, it));
+return Answers.json(200, Map.of("open", false))
                                 .addHeader(
                                         RawHeader.create(
                                                 "Set-Cookie",
                                                 Gate.COOKIE
-                                                        + "=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict")));
+                                                        + "=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict"));
     }
 
-    private CompletionStage<RevokedSessions> revoke(Caller caller, TokenSession session) {
+    private void revoke(Caller caller, TokenSession session) {
         var outcome = "The session has ended on this node, which keeps trying to inform the others";
-        return carrier.carry(
+ carrier.carry(
                 new Carrier.Wish("logout", "/api/v1/session", outcome, true),
                 store.tokenSessions().revoke(session, caller.asksFor(RevokeSession.class)),
                 Carrier.conflict(outcome + "."));
     }
 
-    private CompletionStage<Accounts> logOut(Caller caller, String word) {
-        return carry(caller.name(), caller.from(), new AccessInput.LogOut(Secrets.secret(word)));
+    private void logOut(Caller caller, String word) {
+ carry(caller.name(), caller.from(), new AccessInput.LogOut(Secrets.secret(word)));
     }
 
     /** What this request has of it. */

@@ -1,5 +1,6 @@
 package dev.belay.feature.access;
 
+import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.Singletons;
@@ -79,7 +80,7 @@ public final class TokenSessions {
     /** Ends a session on this node at once. If storing that fails, {@link #sync} retries. */
     CompletionStage<Reply<RevokedSessions>> revoke(TokenSession session, Asked by) {
         revoked.updateAndGet(known -> known.with(List.of(session)));
-        return CompletableFuture.runAsync(this::save, Thread::startVirtualThread)
+        return Handlers.offload("save-logouts", this::save)
                 .thenCompose(_ -> replicate(session, Optional.of(by)));
     }
 

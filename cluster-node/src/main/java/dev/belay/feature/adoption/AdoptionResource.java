@@ -61,7 +61,7 @@ record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Re
                                 (job, vm) -> new Redefinition(job, vm.spec()).run()));
     }
 
-    private CompletionStage<HttpResponse> adopt(HttpRequest request) {
+    private HttpResponse adopt(HttpRequest request) {
         boolean dryRun = Query.of(request, "dryRun").flag("dryRun", false);
         var wish =
                 RequestBody.read(
@@ -83,12 +83,11 @@ record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Re
                 .ifPresent(why -> {
                     throw conflict(Carrier.sentence(why), "Finish the update first.");
                 });
-        return CompletableFuture.completedFuture(
-                start(
+        return start(
                         request,
                         (dryRun ? "Check " : "Adopt ") + Fields.shown(wish.domain()),
                         Optional.empty(),
-                        job -> new Adoption(job, wish).run()));
+                        job -> new Adoption(job, wish).run());
     }
 
     private static String diskChoice(String text) {
@@ -106,13 +105,11 @@ record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Re
         String run(Job job, Vm vm) throws IOException;
     }
 
-    private CompletionStage<HttpResponse> onAdopted(
+    private HttpResponse onAdopted(
             String name, HttpRequest request, String verb, VmWork work) {
         Query.of(request);
-        return VmResource.finder(api)
-                .apply(VmResource.name(name))
-                .thenApply(vm -> {
-                    if (vm.vm().spec().adopted().isEmpty()) {
+        var vm = VmResource.find(api, VmResource.name(name));
+if (vm.vm().spec().adopted().isEmpty()) {
                         throw conflict(
                                 "VM '%s' was not adopted from libvirt.".formatted(name),
                                 "Use belay vm change or belay vm delete.");
@@ -127,7 +124,6 @@ record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Re
                             verb + name,
                             Optional.of(vm.vm().spec().name()),
                             job -> work.run(job, vm.vm()));
-                });
     }
 
     private HttpResponse start(

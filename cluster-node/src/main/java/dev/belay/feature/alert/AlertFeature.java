@@ -1,5 +1,6 @@
 package dev.belay.feature.alert;
 
+import dev.belay.http.Handlers;
 import dev.belay.cluster.NodeReport;
 import dev.belay.cluster.NodeReports;
 import dev.belay.config.HostAddress;
@@ -105,9 +106,7 @@ public final class AlertFeature {
                         "testAlerts",
                         request -> {
                             Query.of(request);
-                            return CompletableFuture.supplyAsync(
-                                    () -> Answers.json(200, test.get()),
-                                    Thread::startVirtualThread);
+                            return Answers.json(200, Handlers.idle(test));
                         }));
     }
 

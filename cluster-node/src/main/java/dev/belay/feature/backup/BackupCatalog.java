@@ -1,5 +1,6 @@
 package dev.belay.feature.backup;
 
+import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.BackupOwner;
@@ -66,20 +67,20 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
     }
 
     /** Lists them, newest first. */
-    CompletionStage<List<BackupView>> of(BackupOwner owner) {
-        return ask(owner).thenApply(answers -> merge(owner, answers));
-    }
+    List<BackupView> of(BackupOwner owner) {
+return merge(owner, ask(owner));
+}
 
-    CompletionStage<Map<ServerName, ServerDesk.BackupsListed>> ask(BackupOwner owner) {
+    Map<ServerName, ServerDesk.BackupsListed> ask(BackupOwner owner) {
         // Servers up to 0.3.0 accept a single ID.
         var ids =
                 owner.vmIds().reversed().stream()
                         .limit(reader.version() < SnapshotRecord.SINCE ? 1 : MAX_VM_IDS)
                         .collect(Collectors.joining(" "));
         return owner.targets().isEmpty()
-                ? CompletableFuture.completedFuture(Map.of())
-                : servers.askAll(replyTo ->
-                        new ServerDesk.ListBackups(owner.vm(), ids, owner.targets(), replyTo));
+                ? Map.of()
+                : Handlers.await(servers.askAll(replyTo ->
+                        new ServerDesk.ListBackups(owner.vm(), ids, owner.targets(), replyTo)));
     }
 
     List<BackupView> merge(BackupOwner owner, Map<ServerName, ServerDesk.BackupsListed> answers) {
@@ -162,9 +163,9 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
     }
 
     /** Finds one by its name or path. Fails with a problem unless exactly one matches. */
-    CompletionStage<BackupView> find(BackupOwner owner, String name) {
-        return of(owner).thenApply(all -> select(owner.vm(), all, name));
-    }
+    BackupView find(BackupOwner owner, String name) {
+return select(owner.vm(), of(owner), name);
+}
 
     static BackupView select(VmName vm, List<BackupView> all, String name) {
         var matches = all.stream().filter(backup -> backup.isCalled(name)).toList();

@@ -19,7 +19,7 @@ record BackupPinResource(BackupPins pins) implements Resource {
         routes.onNamed("unpinBackup", this::unpin);
     }
 
-    private CompletionStage<HttpResponse> pin(String name, HttpRequest request) {
+    private HttpResponse pin(String name, HttpRequest request) {
         var query = Query.of(request, "folder");
         var id = id(name, request);
         var folder = query.text("folder").orElse("").replaceFirst("/$", "");
@@ -29,12 +29,14 @@ record BackupPinResource(BackupPins pins) implements Resource {
                     "Parameter 'folder' must be the absolute path of a backup.",
                     "For example: ?folder=/backup/web-20261223-031500");
         }
-        return pins.pin(id, folder).thenApply(_ -> HttpResponse.create().withStatus(204));
+        pins.pin(id, folder);
+return HttpResponse.create().withStatus(204);
     }
 
-    private CompletionStage<HttpResponse> unpin(String name, HttpRequest request) {
+    private HttpResponse unpin(String name, HttpRequest request) {
         Query.of(request);
-        return pins.unpin(id(name, request)).thenApply(_ -> HttpResponse.create().withStatus(204));
+        pins.unpin(id(name, request));
+return HttpResponse.create().withStatus(204);
     }
 
     /** The prefix keeps clients from releasing the locks of nodes. */

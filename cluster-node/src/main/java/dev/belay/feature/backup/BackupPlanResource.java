@@ -68,12 +68,12 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
         routes.onNamed("endBackups", this::end);
     }
 
-    private CompletionStage<HttpResponse> list(HttpRequest request) {
+    private HttpResponse list(HttpRequest request) {
         Query.of(request);
         return api.show(views(api.state(Singletons.BACKUPS), Caller.of(request)));
     }
 
-    private CompletionStage<HttpResponse> plan(String name, HttpRequest request) {
+    private HttpResponse plan(String name, HttpRequest request) {
         var caller = operator(request);
         var daily =
                 RequestBody.read(
@@ -81,10 +81,8 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
                         "to, keep, at and zone",
                         BackupPlanResource::daily);
         var vm = VmResource.name(name);
-        return VmResource.finder(api)
-                .apply(vm)
-                .thenAccept(BackupPlanResource::mustBeSavable)
-                .thenCompose(_ -> carry(caller, new PlanBackups(vm, Optional.of(daily))));
+        mustBeSavable(VmResource.find(api, vm));
+return carry(caller, new PlanBackups(vm, Optional.of(daily)));
     }
 
     private static void mustBeSavable(Present vm) {
@@ -100,13 +98,12 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
     /**
      * The plan of a deleted VM can be ended, too. A name without plan or VM may be a typing error.
      */
-    private CompletionStage<HttpResponse> end(String name, HttpRequest request) {
+    private HttpResponse end(String name, HttpRequest request) {
         var caller = operator(request);
         var vm = VmResource.name(name);
         var wish = new PlanBackups(vm, Optional.empty());
-        return api.state(Singletons.BACKUPS).of(vm).isPresent()
-                ? carry(caller, wish)
-                : VmResource.finder(api).apply(vm).thenCompose(_ -> carry(caller, wish));
+        if (api.state(Singletons.BACKUPS).of(vm).isEmpty()) { VmResource.find(api, vm); }
+return carry(caller, wish);
     }
 
     private static Caller operator(HttpRequest request) {
@@ -140,15 +137,15 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
                 fields.text("zone", Amounts.MOST_ZONE).orElse("UTC"));
     }
 
-    private CompletionStage<HttpResponse> carry(Caller caller, PlanBackups wish) {
-        return api.carrier()
+    private HttpResponse carry(Caller caller, PlanBackups wish) {
+        var plans = api.carrier()
                 .carry(
                         Carrier.Wish.idempotent(
                                 "set backup schedule for " + wish.vm(), "/api/v1/backups"),
                         api.entities()
                                 .request(Singletons.BACKUPS, wish, Optional.of(caller.asks(wish))),
-                        Carrier.byReason(Code.CONFLICT, "Nothing was changed."))
-                .thenApply(plans -> Answers.json(200, views(plans, caller)));
+                        Carrier.byReason(Code.CONFLICT, "Nothing was changed."));
+return Answers.json(200, views(plans, caller));
     }
 
     private List<BackupPlanView> views(BackupPlans plans, Caller caller) {

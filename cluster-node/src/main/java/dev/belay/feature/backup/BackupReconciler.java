@@ -76,7 +76,7 @@ final class BackupReconciler {
 
     /** Records the snapshots that 0.3.0 took, for which the log has only the directory. */
     private void scan(BackupOwner owner) {
-        var answers = Waiting.reply(catalog.ask(owner));
+        var answers = catalog.ask(owner);
         boolean isComplete =
                 node.reader().nodes().stream()
                         .filter(other -> other.role().equals("server"))
@@ -92,7 +92,7 @@ final class BackupReconciler {
                                 found.servers().getFirst(),
                                 found.folder(),
                                 "");
-                isComplete &= Waiting.reply(recorder.record(owner.vm(), record));
+                isComplete &= recorder.record(owner.vm(), record);
             }
         }
         if (isComplete) {

@@ -33,7 +33,7 @@ final class BackupResource implements Resource {
     private final Backups backups;
     private final Carrier carrier;
 
-    private final Function<VmName, CompletionStage<Present>> vms;
+    private final Function<VmName, Present> vms;
 
     BackupResource(ApiContext api, Backups backups) {
         this.reader = api.reader();
@@ -41,7 +41,7 @@ final class BackupResource implements Resource {
         this.backups = backups;
         this.carrier = new Carrier(api.limits().patience().plus(FileSystemFreeze.ON_REQUEST));
 
-        this.vms = VmResource.finder(api);
+        this.vms = vm -> VmResource.find(api, vm);
     }
 
     @Override
@@ -49,7 +49,7 @@ final class BackupResource implements Resource {
         routes.onNamed("backUpVm", this::begin);
     }
 
-    private CompletionStage<HttpResponse> begin(String name, HttpRequest request) {
+    private HttpResponse begin(String name, HttpRequest request) {
         var query = Query.of(request, "to", "keep", "series", "acceptMount", "full");
         mustBeForAllVms(Caller.of(request));
         int keep = (int) query.number("keep", 1, MOST_KEPT).orElse(0);
@@ -68,27 +68,24 @@ final class BackupResource implements Resource {
                         query.flag("full", false),
                         Optional.empty());
         var vm = VmResource.name(name);
-        return start(vm, to, keep, options)
-                .thenApply(lines ->
-                        tasks.answer(request, "Back up " + vm, Optional.of(vm), lines));
+        var lines = start(vm, to, keep, options);
+return tasks.answer(request, "Back up " + vm, Optional.of(vm), lines);
     }
 
-    /** Completes when the backup's point in time is fixed. */
-    CompletionStage<Source<Progress, ?>> start(VmName vm, String to, int keep, BackupOptions options) {
-        return vms.apply(vm)
-                .thenCompose(there ->
-                        carrier.within(
+    /** Returns when the backup's point in time is fixed. */
+    Source<Progress, ?> start(VmName vm, String to, int keep, BackupOptions options) {
+        var there = vms.apply(vm);
+var begun = carrier.within(
                                 backups.start(
                                         there,
                                         BackupOrders.of(
                                                 reader, there.vm().spec(), to, keep, Instant.now()),
-                                        options)))
-                .thenApply(begun ->
-                        Carrier.done(
+                                        options));
+return Carrier.done(
                                 begun,
                                 Carrier.conflict(
                                         " No backup was created.",
-                                        "For the requirements, see docs/backup.md.")));
+                                        "For the requirements, see docs/backup.md."));
     }
 
     private static String series(Query query) {

@@ -1,5 +1,6 @@
 package dev.belay.feature.backup;
 
+import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.ServerQueries;
@@ -55,6 +56,10 @@ record BackupStarter(
     @Override
     public CompletionStage<Reply<Source<Progress, ?>>> start(
             VmState.Present vm, BackupOrder order, BackupOptions options) {
+return Handlers.start(() -> startBlocking(vm, order, options));
+}
+
+private Reply<Source<Progress, ?>> startBlocking(VmState.Present vm, BackupOrder order, BackupOptions options) {
         var spec = vm.vm().spec();
         boolean isStopped = vm instanceof VmState.Stopped;
         boolean isUpdating = reader.versionRefusal(JOBS_SINCE).isPresent();
@@ -70,7 +75,7 @@ record BackupStarter(
                                                 "This node is still catching up on the cluster log. Try again in a moment")
                                         .filter(_ -> known.isEmpty()));
         if (refusal.isPresent()) {
-            return CompletableFuture.completedFuture(Reply.conflict(refusal.get()));
+            return Reply.conflict(refusal.get());
         }
         var jobs =
                 copies.stream()
@@ -87,25 +92,23 @@ record BackupStarter(
         boolean usesVss = !isStopped && spec.guestAgent() && spec.system() == GuestSystem.WINDOWS;
         var begun =
                 usesVss && !history.hasBackup(spec.name())
-                        ? started.thenApply(outcome ->
-                                FileSystemFreeze.withWarning(outcome, FileSystemFreeze.VSS_WARNING))
+                        ? FileSystemFreeze.withWarning(started, FileSystemFreeze.VSS_WARNING)
                         : started;
         return isUpdating && order.keep() > 0
-                ? begun.thenApply(outcome ->
-                        FileSystemFreeze.withWarning(outcome, BackupWriter.RETENTION_PAUSED))
+                ? FileSystemFreeze.withWarning(begun, BackupWriter.RETENTION_PAUSED)
                 : begun;
     }
 
-    private CompletionStage<Reply<Source<Progress, ?>>> first(List<BackupJob> jobs) {
-        return first(jobs, new LinkedHashMap<>());
-    }
-
-    /** Tries the copies in turn; {@code refusals} collects the servers for each reason. */
-    private CompletionStage<Reply<Source<Progress, ?>>> first(
-            List<BackupJob> jobs, Map<String, String> refusals) {
-        if (jobs.isEmpty()) {
-            return CompletableFuture.completedFuture(
-                    Reply.conflict(
+    /** Tries the copies in turn. If all refuse, lists the servers for each reason. */
+    private Reply<Source<Progress, ?>> first(
+            List<BackupJob> jobs) {
+var refusals = new LinkedHashMap<String, String>();
+for (var job : jobs) {
+var answer = hold(job, send(job));
+if (!(answer instanceof Reply.Refused<Source<Progress, ?>>(_, var why))) { return job.history().isPresent() ? answer.map(steps -> recorded(job.disks().vm(), steps)) : answer; }
+refusals.merge(why, job.disks().server().value(), (one, other) -> one + " and " + other);
+}
+return Reply.conflict(
                             refusals.entrySet().stream()
                                     .map(refusal ->
                                             "On %s: %s"
@@ -113,33 +116,10 @@ record BackupStarter(
                                                             refusal.getValue(),
                                                             refusal.getKey()
                                                                     .replaceFirst("\\.$", "")))
-                                    .collect(Collectors.joining(". "))));
-        }
-        var job = jobs.getFirst();
-        return send(job)
-                .thenCompose(answer -> hold(job, answer))
-                .exceptionally(_ ->
-                        Reply.conflict(
-                                "the request timed out; check that the server is up and the backup storage is responding"))
-                .thenCompose(answer ->
-                        switch (answer) {
-                            case Reply.Done<Source<Progress, ?>>(var steps) ->
-                                    CompletableFuture.completedFuture(
-                                            job.history().isPresent()
-                                                    ? new Reply.Done<>(
-                                                            recorded(job.disks().vm(), steps))
-                                                    : answer);
-                            case Reply.Refused<Source<Progress, ?>>(_, var why) -> {
-                                refusals.merge(
-                                        why,
-                                        job.disks().server().value(),
-                                        (one, other) -> one + " and " + other);
-                                yield first(jobs.subList(1, jobs.size()), refusals);
-                            }
-                        });
+                                    .collect(Collectors.joining(". ")));
     }
 
-    private CompletionStage<Reply<Source<Progress, ?>>> hold(BackupJob job, Reply<Source<Progress, ?>> answer) {
+    private Reply<Source<Progress, ?>> hold(BackupJob job, Reply<Source<Progress, ?>> answer) {
         boolean isSnapshot = job.history().flatMap(known -> known.options().snapshot()).isPresent();
         return job.disks() instanceof BackupJob.InUse(var copy)
                 ? new DiskHold(reader, entities)
@@ -147,16 +127,13 @@ record BackupStarter(
                                 answer,
                                 isSnapshot ? DiskJob.Kind.SNAPSHOT : DiskJob.Kind.BACKUP,
                                 copy)
-                : CompletableFuture.completedFuture(answer);
+                : answer;
     }
 
-    private CompletionStage<Reply<Source<Progress, ?>>> send(BackupJob job) {
+    private Reply<Source<Progress, ?>> send(BackupJob job) {
         var server = job.disks().server();
-        return servers.reachable().contains(server)
-                ? servers.open(server, replyTo -> request(job, replyTo))
-                        .thenApply(opened -> opened.map(ProgressLines::decode))
-                : CompletableFuture.completedFuture(
-                        Reply.conflict("the server is unreachable; bring it back online"));
+        if (!servers.reachable().contains(server)) { return Reply.conflict("the server is unreachable; bring it back online"); }
+try { return Handlers.await(servers.open(server, replyTo -> request(job, replyTo))).map(ProgressLines::decode); } catch (RuntimeException _) { return Reply.conflict("the request timed out; check that the server is up and the backup storage is responding"); }
     }
 
     private static ServerNode.Message request(

@@ -1,5 +1,6 @@
 package dev.belay.feature.backup;
 
+import dev.belay.http.Handlers;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
 import dev.belay.job.Progress;
@@ -34,20 +35,15 @@ record FileSystemFreeze(
     static final String VSS_WARNING =
             "by default, the Windows guest agent reports each freeze as a full backup, which breaks the guest's own differential backups, such as those of SQL Server. To prevent that, set the registry value VssOption to 5 (see docs/windows.md)";
 
-    /**
-     * What keeps the file systems frozen.
-     *
-     * @param over done when they are not any more
-     */
-    private record Held(UniqueKillSwitch end, CompletionStage<Done> over) {}
+    
 
     /**
      * @param backup returns when its moment is taken
      */
-    CompletionStage<Reply<Source<Progress, ?>>> around(
+    Reply<Source<Progress, ?>> around(
             VmState.Present vm,
             boolean isScheduled,
-            Supplier<CompletionStage<Reply<Source<Progress, ?>>>> backup) {
+            Supplier<Reply<Source<Progress, ?>>> backup) {
         var needed = vm.vm().spec().system().freezeTimeout();
         var timeout = isScheduled || needed.compareTo(ON_REQUEST) < 0 ? needed : ON_REQUEST;
         if (!vm.vm().spec().guestAgent()) {
@@ -56,39 +52,25 @@ record FileSystemFreeze(
         if (!(vm instanceof VmState.Running)) {
             return warned(backup.get(), "the VM is in lockstep or still syncing");
         }
-        return doors.apply(vm, GuestDoor.FILES)
-                .toCompletableFuture()
-                .copy()
-                .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
-                .exceptionally(_ -> Reply.conflict("the guest agent did not respond in time"))
-                .thenCompose(opened ->
-                        switch (opened) {
+        Reply<GuestStreams> opened;
+try { opened = Handlers.await(doors.apply(vm, GuestDoor.FILES), timeout); } catch (RuntimeException _) { opened = Reply.conflict("the guest agent did not respond in time"); }
+return switch (opened) {
                             case Reply.Done<GuestStreams>(var files) -> during(files, backup);
                             case Reply.Refused<GuestStreams>(_, var why) ->
-                                    warned(backup.get(), why);
-                        });
+                                    warned(backup.get(), why);};
     }
 
     /** The guest's server thaws them as soon as nobody listens any more, and after some seconds. */
-    private CompletionStage<Reply<Source<Progress, ?>>> during(
-            GuestStreams files, Supplier<CompletionStage<Reply<Source<Progress, ?>>>> backup) {
+    private Reply<Source<Progress, ?>> during(
+            GuestStreams files, Supplier<Reply<Source<Progress, ?>>> backup) {
         var both =
                 files.listening()
                         .viaMat(KillSwitches.single(), Keep.right())
                         .toMat(Sink.ignore(), Keep.both())
                         .run(system);
-        var held = new Held(both.first(), both.second());
-        return backup.get()
-                .thenApply(begun ->
-                        held.over().toCompletableFuture().isDone()
-                                ? warned(begun, "the backup took too long to start")
-                                : begun)
-                .whenComplete((_, _) -> held.end().shutdown());
-    }
-
-    private static CompletionStage<Reply<Source<Progress, ?>>> warned(
-            CompletionStage<Reply<Source<Progress, ?>>> begins, String why) {
-        return begins.thenApply(begun -> warned(begun, why));
+        try { var begun = backup.get();
+boolean isThawed = both.second().toCompletableFuture().isDone();
+return isThawed ? warned(begun, "the backup took too long to start") : begun; } finally { both.first().shutdown(); }
     }
 
     private static Reply<Source<Progress, ?>> warned(Reply<Source<Progress, ?>> begun, String why) {

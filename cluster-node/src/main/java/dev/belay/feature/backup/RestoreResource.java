@@ -1,5 +1,6 @@
 package dev.belay.feature.backup;
 
+import dev.belay.http.Handlers;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.cluster.BackupHistory;
@@ -36,7 +37,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
         implements Resource {
     /** What is done with a backup once a server has verified it. */
     private interface Commit {
-        CompletionStage<Source<Progress, ?>> run(ObjectNode specification, long restoredBytes);
+        Source<Progress, ?> run(ObjectNode specification, long restoredBytes);
     }
 
     @Override
@@ -47,26 +48,19 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
         routes.onNamed("restoreVm", this::restore);
     }
 
-    private CompletionStage<HttpResponse> revert(String name, HttpRequest request) {
+    private HttpResponse revert(String name, HttpRequest request) {
         var query = Query.of(request, "to");
         var to = SnapshotResource.required(query, "to");
         var vm = VmResource.name(name);
-        return task(
-                request,
-                "Revert %s to %s".formatted(vm, Query.shown(to)),
-                vm,
-                snapshots
-                        .owner(vm, query)
-                        .thenCompose(owner -> use(owner, to, reverting(owner, request))));
+        var owner = snapshots.owner(vm, query);
+return task(request, "Revert %s to %s".formatted(vm, Query.shown(to)),
+                vm, use(owner, to, reverting(owner, request)));
     }
 
     private Commit reverting(BackupOwner owner, HttpRequest request) {
         var vm = owner.vm();
-        return (spec, bytes) ->
-                VmResource.finder(api)
-                        .apply(vm)
-                        .thenCompose(now -> {
-                            if (!history.owners()
+        return (spec, bytes) -> { var now = VmResource.find(api, vm);
+if (!history.owners()
                                     .of(vm)
                                     .orElseThrow()
                                     .vmIds()
@@ -76,36 +70,28 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
                                                 .formatted(vm),
                                         "List its snapshots: belay vm snapshots " + vm);
                             }
-                            return restorer(request).revert(now, spec, bytes);
-                        })
-                        .thenApply(warning -> done(vm, warning));
+return done(vm, restorer(request).revert(now, spec, bytes)); };
     }
 
-    private CompletionStage<HttpResponse> undo(String name, HttpRequest request) {
+    private HttpResponse undo(String name, HttpRequest request) {
         Query.of(request);
         var vm = VmResource.name(name);
-        return VmResource.finder(api)
-                .apply(vm)
-                .thenCompose(now -> restorer(request).undo(now.vm(), history.beforeRevert(vm)))
-                .thenApply(view -> Answers.json(202, view));
+        var now = VmResource.find(api, vm);
+var view = restorer(request).undo(now.vm(), history.beforeRevert(vm));
+return Answers.json(202, view);
     }
 
-    private CompletionStage<HttpResponse> cloneVm(String name, HttpRequest request) {
+    private HttpResponse cloneVm(String name, HttpRequest request) {
         var query = Query.of(request, "as", "from");
         var vm = VmResource.name(name);
         var copy = unusedName(SnapshotResource.required(query, "as"), request);
         var create = creating(vm, copy, request);
         var from = query.text("from");
-        return task(
-                request,
-                "Clone %s as %s".formatted(vm, copy),
-                vm,
-                snapshots
-                        .owner(vm, query)
-                        .thenCompose(owner ->
-                                from.isPresent()
+        var owner = snapshots.owner(vm, query);
+return task(request, "Clone %s as %s".formatted(vm, copy),
+                vm, from.isPresent()
                                         ? use(owner, from.get(), unlessPruning(vm, request, create))
-                                        : useNewSnapshot(owner, copy, create)));
+                                        : useNewSnapshot(owner, copy, create));
     }
 
     /** Until the cluster version has pins, a running backup could prune the source. */
@@ -113,24 +99,23 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
         return api.reader().version() >= BackupLocks.SINCE
                 ? commit
                 : (spec, bytes) ->
-                        restorer(request).requireIdle(vm).thenCompose(_ -> commit.run(spec, bytes));
+                        { restorer(request).requireIdle(vm); return commit.run(spec, bytes); };
     }
 
-    private CompletionStage<Source<Progress, ?>> useNewSnapshot(
+    private Source<Progress, ?> useNewSnapshot(
             BackupOwner owner, VmName copy, Commit commit) {
-        return snapshots
-                .take(owner, "clone-%s-%d".formatted(copy, Instant.now().getEpochSecond()))
-                .thenApply(lines ->
-                        Tasks.then(
+        var lines = snapshots
+                .take(owner, "clone-%s-%d".formatted(copy, Instant.now().getEpochSecond()));
+return Tasks.then(
                                 lines,
                                 saved ->
                                         use(
                                                 new ServerName(saved.server()),
                                                 saved.folder(),
-                                                commit)));
+                                                commit));
     }
 
-    private CompletionStage<HttpResponse> restore(String name, HttpRequest request) {
+    private HttpResponse restore(String name, HttpRequest request) {
         var query = Query.of(request, "vmId", "from", "as");
         var vm = VmResource.name(name);
         var from = SnapshotResource.required(query, "from");
@@ -140,7 +125,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
                 request,
                 "Restore " + restored,
                 restored,
-                snapshots.owner(vm, query).thenCompose(owner -> use(owner, from, create)));
+                use(snapshots.owner(vm, query), from, create));
     }
 
     private VmName unusedName(String text, HttpRequest request) {
@@ -160,17 +145,17 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
             if (!name.equals(original)) {
                 BackupDirectory.rename(spec, name.value(), false);
             }
-            return restorer(request).create(spec).thenApply(warning -> done(name, warning));
+            var warning = restorer(request).create(spec);
+return done(name, warning);
         };
     }
 
-    private CompletionStage<Source<Progress, ?>> use(
+    private Source<Progress, ?> use(
             BackupOwner owner, String name, Commit commit) {
-        return snapshots
+        var backup = snapshots
                 .catalog()
-                .find(owner, name)
-                .thenCompose(backup -> {
-                    if (backup.problem().isPresent()) {
+                .find(owner, name);
+if (backup.problem().isPresent()) {
                         throw SnapshotResource.conflict(
                                 "'%s' %s: %s"
                                         .formatted(
@@ -182,29 +167,24 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
                                 "Choose another one: belay vm backups " + owner.vm());
                     }
                     return use(backup.servers().getFirst(), backup.folder(), commit);
-                });
     }
 
-    private CompletionStage<Source<Progress, ?>> use(
+    private Source<Progress, ?> use(
             ServerName server, String folder, Commit commit) {
         return new BackupPins(api)
                 .during(
                         folder,
                         () ->
-                                verify(server, folder)
-                                        .thenApply(lines ->
-                                                Tasks.then(lines, last -> run(commit, last))));
+                                Tasks.then(verify(server, folder), last -> run(commit, last)));
     }
 
-    private CompletionStage<Source<Progress, ?>> verify(ServerName server, String folder) {
-        return api.servers()
-                .open(server, replyTo -> new ServerDesk.VerifyBackup(folder, replyTo))
-                .thenApply(opened ->
-                        Carrier.done(opened, Carrier.conflict(VmResource.UNCHANGED, "Try again.")))
-                .thenApply(ProgressLines::decode);
+    private Source<Progress, ?> verify(ServerName server, String folder) {
+        var opened = Handlers.await(api.servers()
+                .open(server, replyTo -> new ServerDesk.VerifyBackup(folder, replyTo)));
+return ProgressLines.decode(Carrier.done(opened, Carrier.conflict(VmResource.UNCHANGED, "Try again.")));
     }
 
-    private static CompletionStage<Source<Progress, ?>> run(Commit commit, Progress verified) {
+    private static Source<Progress, ?> run(Commit commit, Progress verified) {
         var fields = verified.result();
         return commit.run(
                 fields.withObjectProperty("specification"), fields.path("restoredBytes").asLong());
@@ -214,13 +194,12 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
         return new VmRestorer(api, Caller.of(request));
     }
 
-    private CompletionStage<HttpResponse> task(
+    private HttpResponse task(
             HttpRequest request,
             String title,
             VmName vm,
-            CompletionStage<Source<Progress, ?>> started) {
-        return started.thenApply(
-                lines -> api.tasks().answer(request, title, Optional.of(vm), lines));
+            Source<Progress, ?> lines) {
+        return api.tasks().answer(request, title, Optional.of(vm), lines);
     }
 
     private static Source<Progress, ?> done(VmName vm, Optional<String> warning) {

@@ -1,5 +1,6 @@
 package dev.belay.feature.backup;
 
+import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.BackupOwner;
@@ -30,7 +31,7 @@ import org.apache.pekko.stream.javadsl.Source;
 /** Records in the cluster log how the snapshots that this node takes begin and end. Thread-safe. */
 public final class SnapshotRecorder {
     private static final Duration CATCH_UP = Duration.ofSeconds(5);
-    private static final long POLL_MILLIS = 20;
+    
 
     private final ClusterReader reader;
     private final EntityRequests entities;
@@ -49,10 +50,10 @@ public final class SnapshotRecorder {
     }
 
     /** Reserves the name, starts the snapshot, and records how its progress stream ends. */
-    CompletionStage<Source<Progress, ?>> take(
+    Source<Progress, ?> take(
             BackupOwner owner,
             String name,
-            Supplier<CompletionStage<Source<Progress, ?>>> start) {
+            Supplier<Source<Progress, ?>> start) {
         if (reader.version() < SnapshotRecord.SINCE) {
             return start.get();
         }
@@ -60,20 +61,12 @@ public final class SnapshotRecorder {
         var id = UUID.randomUUID().toString();
         var attempt = new SnapshotRecord(id, owner.id(), name, Instant.now(), self, "", "");
         attempts.put(id, attempt);
-        return record(vm, attempt)
-                .thenCompose(isReserved -> {
-                    if (!isReserved) {
+        try { if (!record(vm, attempt)) {
                         throw SnapshotResource.conflict(
                                 "The name '%s' was just taken, or the cluster is not responding."
                                         .formatted(name),
                                 "Check with belay vm snapshots %s, and try again.".formatted(vm));
-                    }
-                    return start.get();
-                })
-                .exceptionallyCompose(failure ->
-                        end(vm, attempt.failedWith(Faults.problem(failure, "snapshot").detail()))
-                                .thenCompose(_ -> CompletableFuture.failedFuture(failure)))
-                .thenApply(lines -> follow(vm, attempt, lines));
+                    } return follow(vm, attempt, start.get()); } catch (RuntimeException e) { Handlers.await(end(vm, attempt.failedWith(Faults.problem(e, "snapshot").detail()))); throw e; }
     }
 
     private Source<Progress, ?> follow(
@@ -96,17 +89,17 @@ public final class SnapshotRecorder {
                 : CompletableFuture.allOf();
     }
 
-    /** Records the first outcome of an attempt, and ignores later ones. */
+    /** Records the first outcome of an attempt, and ignores later ones. Does not block. */
     private CompletionStage<?> end(VmName vm, SnapshotRecord outcome) {
         var known = attempts.get(outcome.id());
         return known != null && known.pending() && attempts.replace(outcome.id(), known, outcome)
-                ? record(vm, outcome)
+                ? Handlers.start(() -> record(vm, outcome))
                 : CompletableFuture.allOf();
     }
 
     /** Returns whether the record took effect, once this node has read it back. */
-    CompletionStage<Boolean> record(VmName vm, SnapshotRecord record) {
-        return commit(
+    boolean record(VmName vm, SnapshotRecord record) {
+        var isStored = commit(
                         new BackupPlanInput.RecordSnapshot(vm, record),
                         Optional.empty(),
                         () ->
@@ -115,33 +108,31 @@ public final class SnapshotRecorder {
                                                 .noneMatch(old ->
                                                         old.pending()
                                                                 && old.id().equals(record.id()))
-                                        : records(record.vmId()).anyMatch(record::equals))
-                .thenApply(isStored -> {
-                    if (isStored && !record.pending()) {
+                                        : records(record.vmId()).anyMatch(record::equals));
+if (isStored && !record.pending()) {
                         attempts.remove(record.id());
                     }
                     return isStored;
-                });
     }
 
     /** Records a removal, and returns whether the cluster confirmed it. */
-    CompletionStage<Boolean> remove(BackupOwner owner, String name, String folder, Caller caller) {
+    boolean remove(BackupOwner owner, String name, String folder, Caller caller) {
         var input = new BackupPlanInput.RemoveBackup(owner.vm(), owner.id(), name, folder);
         return reader.version() < SnapshotRecord.SINCE
-                ? CompletableFuture.completedFuture(true)
+                ? true
                 : commit(
                         input,
                         Optional.of(caller.asks(input)),
                         () -> records(owner.id()).noneMatch(old -> old.isReplacedBy(name, folder)));
     }
 
-    private CompletionStage<Boolean> commit(
+    private boolean commit(
             BackupPlanInput input, Optional<Asked> by, BooleanSupplier isVisible) {
-        return entities.request(Singletons.BACKUPS, input, by)
-                .handleAsync(
-                        (_, _) -> Waiting.until(CATCH_UP, POLL_MILLIS, isVisible),
-                        Thread::startVirtualThread);
-    }
+try { Handlers.await(entities.request(Singletons.BACKUPS, input, by)); } catch (RuntimeException _) {
+// The outcome is unknown, so only the cluster log can tell.
+}
+return Handlers.until(CATCH_UP, isVisible);
+}
 
     private Stream<SnapshotRecord> records(String vmId) {
         return owners.withId(vmId).stream().flatMap(owner -> owner.snapshots().stream());
@@ -164,7 +155,7 @@ public final class SnapshotRecorder {
                             pending.node().equals(self)
                                     || (isLeader && !isReachable(pending.node()));
                     if (isResponsible && !outcome.pending()) {
-                        var _ = Waiting.reply(record(vm, outcome));
+                        record(vm, outcome);
                     }
                 });
     }

@@ -1,5 +1,6 @@
 package dev.belay.feature.backup;
 
+import dev.belay.http.Handlers;
 import dev.belay.cluster.BackupOwner;
 import dev.belay.cluster.BackupOwners;
 import dev.belay.cluster.Singletons;
@@ -59,27 +60,25 @@ record SnapshotResource(
     }
 
     /** Finds the VM with this name, or the possibly deleted one that {@code vmId} selects. */
-    CompletionStage<BackupOwner> owner(VmName vm, Query query) {
+    BackupOwner owner(VmName vm, Query query) {
         var id = query.text("vmId");
         if (id.isEmpty()) {
-            return VmResource.finder(api)
-                    .apply(vm)
-                    .thenApplyAsync(_ -> existing(vm), Thread::startVirtualThread);
+            VmResource.find(api, vm);
+return existing(vm);
         }
-        return CompletableFuture.completedFuture(
-                owners.withId(id.get())
+        return owners.withId(id.get())
                         .filter(owner -> owner.vm().equals(vm))
                         .orElseThrow(() ->
                                 new ProblemException(
                                         Problem.Code.VM_NOT_FOUND,
                                         "No VM named '%s' has had the ID '%s'."
                                                 .formatted(vm, Query.shown(id.get())),
-                                        "List deleted VMs: GET /api/v1/backups/deleted")));
+                                        "List deleted VMs: GET /api/v1/backups/deleted"));
     }
 
     /** This node may not yet have read of a VM that was just created. */
     private BackupOwner existing(VmName vm) {
-        if (!Waiting.until(
+        if (!Handlers.until(
                 CATCH_UP,
                 () -> owners.of(vm).filter(owner -> owner.deleted().isEmpty()).isPresent())) {
             throw new ProblemException(Faults.notAnswering(new TimeoutException()));
@@ -87,21 +86,18 @@ record SnapshotResource(
         return owners.of(vm).orElseThrow();
     }
 
-    private CompletionStage<HttpResponse> list(String name, HttpRequest request) {
+    private HttpResponse list(String name, HttpRequest request) {
         var query = Query.of(request, "vmId", "all");
         // Scripts may wait for a snapshot to appear, so unusable ones are listed only on request.
         boolean all = query.flag("all", false);
-        return owner(VmResource.name(name), query)
-                .thenCompose(catalog::of)
-                .thenApply(found ->
-                        found.stream()
+        var found = catalog.of(owner(VmResource.name(name), query));
+return api.show(found.stream()
                                 .filter(backup ->
                                         all || backup.state() == BackupCatalog.State.SAVED)
-                                .toList())
-                .thenCompose(api::show);
+                                .toList());
     }
 
-    private CompletionStage<HttpResponse> listDeleted(HttpRequest request) {
+    private HttpResponse listDeleted(HttpRequest request) {
         Query.of(request);
         var caller = Caller.of(request);
         return api.show(
@@ -118,22 +114,21 @@ record SnapshotResource(
                         .toList());
     }
 
-    private CompletionStage<HttpResponse> snapshot(String name, HttpRequest request) {
+    private HttpResponse snapshot(String name, HttpRequest request) {
         var query = Query.of(request, "as");
         var label = required(query, "as");
         var vm = VmResource.name(name);
-        return owner(vm, query)
-                .thenCompose(owner -> take(owner, label))
-                .thenApply(lines ->
-                        api.tasks()
+        var owner = owner(vm, query);
+var lines = take(owner, label);
+return api.tasks()
                                 .answer(
                                         request,
                                         "Snapshot %s of %s".formatted(label, vm),
                                         Optional.of(vm),
-                                        lines));
+                                        lines);
     }
 
-    CompletionStage<Source<Progress, ?>> take(BackupOwner owner, String label) {
+    Source<Progress, ?> take(BackupOwner owner, String label) {
         var vm = owner.vm();
         if (!NAME.matcher(label).matches()) {
             throw new ProblemException(
@@ -152,9 +147,8 @@ record SnapshotResource(
                         .of(vm)
                         .map(plan -> plan.daily().folder())
                         .orElse(BackupOrder.LOCAL_SNAPSHOTS);
-        return catalog.of(owner)
-                .thenCompose(listed -> {
-                    var all =
+        var listed = catalog.of(owner);
+var all =
                             listed.stream()
                                     .filter(backup -> backup.state() != BackupCatalog.State.FAILED)
                                     .toList();
@@ -175,18 +169,16 @@ record SnapshotResource(
                             label,
                             () ->
                                     backups.start(vm, to, 0, BackupOptions.ofSnapshot(label)));
-                });
     }
 
-    private CompletionStage<HttpResponse> remove(String name, HttpRequest request) {
+    private HttpResponse remove(String name, HttpRequest request) {
         var query = Query.of(request, "vmId");
-        return owner(VmResource.name(name), query)
-                .thenCompose(owner ->
-                        catalog.find(owner, RouteTable.lastSegment(request))
-                                .thenCompose(backup -> remove(owner, backup, Caller.of(request))));
+        var owner = owner(VmResource.name(name), query);
+var backup = catalog.find(owner, RouteTable.lastSegment(request));
+return remove(owner, backup, Caller.of(request));
     }
 
-    private CompletionStage<HttpResponse> remove(
+    private HttpResponse remove(
             BackupOwner owner, BackupCatalog.BackupView backup, Caller caller) {
         if (!backup.snapshot()) {
             BackupResource.mustBeForAllVms(caller);
@@ -197,10 +189,10 @@ record SnapshotResource(
                     "A VM may still have to start from '%s'.".formatted(backup.name()),
                     "Start the reverted or cloned VM once, and try again.");
         }
-        CompletionStage<Void> deleted =
+        
                 switch (backup.state()) {
                     case SAVED -> deleteFiles(backup);
-                    case FAILED, MISSING -> CompletableFuture.allOf();
+                    case FAILED, MISSING -> {}
                     case SAVING ->
                             throw cannotRemove(
                                     backup,
@@ -211,34 +203,28 @@ record SnapshotResource(
                                     backup,
                                     backup.problem().orElseThrow(),
                                     "Bring that server back, or remove it from the cluster.");
-                };
-        return deleted.thenCompose(
-                        _ -> recorder.remove(owner, backup.name(), backup.folder(), caller))
-                .thenApply(isRecorded -> {
-                    if (!isRecorded) {
+                }
+if (!recorder.remove(owner, backup.name(), backup.folder(), caller)) {
                         throw cannotRemove(
                                 backup,
                                 "Its files are gone, but the cluster did not confirm the removal",
                                 "Try again.");
                     }
                     return Answers.json(200, backup);
-                });
     }
 
-    private CompletionStage<Void> deleteFiles(BackupCatalog.BackupView backup) {
-        return api.servers()
+    private void deleteFiles(BackupCatalog.BackupView backup) {
+        var answer = Handlers.await(api.servers()
                 .<ServerDesk.DiskRemoved>ask(
                         backup.servers().getFirst(),
                         replyTo -> new ServerDesk.RemoveBackup(backup.folder(), replyTo),
-                        REMOVE_TIMEOUT)
-                .thenAccept(answer -> {
-                    if (answer.refusal().isPresent()) {
+                        REMOVE_TIMEOUT));
+if (answer.refusal().isPresent()) {
                         throw cannotRemove(
                                 backup,
                                 answer.refusal().get(),
                                 "Try again when no restore is using it and its storage is writable.");
                     }
-                });
     }
 
     private static ProblemException cannotRemove(

@@ -69,12 +69,12 @@ public record DrillPlanResource(ApiContext api) implements Resource {
         routes.on("endDrills", this::end);
     }
 
-    private CompletionStage<HttpResponse> show(HttpRequest request) {
+    private HttpResponse show(HttpRequest request) {
         Query.of(request);
         return api.show(DrillPlanView.of(api.state(Singletons.DRILLS), Caller.of(request)));
     }
 
-    private CompletionStage<HttpResponse> plan(HttpRequest request) {
+    private HttpResponse plan(HttpRequest request) {
         Query.of(request);
         var time =
                 RequestBody.read(
@@ -100,23 +100,23 @@ public record DrillPlanResource(ApiContext api) implements Resource {
         return carry(request, "schedule monthly drills", Optional.of(time));
     }
 
-    private CompletionStage<HttpResponse> end(HttpRequest request) {
+    private HttpResponse end(HttpRequest request) {
         Query.of(request);
         return carry(request, "cancel monthly drills", Optional.empty());
     }
 
-    private CompletionStage<HttpResponse> carry(
+    private HttpResponse carry(
             HttpRequest request, String what, Optional<TimeOfDay> monthly) {
         var caller = Caller.of(request);
         var wish = new DrillPlanInput.PlanDrills(monthly);
-        return api.carrier()
+        var plan = api.carrier()
                 .carry(
                         Carrier.Wish.idempotent(what, PATH),
                         api.entities()
                                 .request(Singletons.DRILLS, wish, Optional.of(caller.asks(wish))),
                         Carrier.byReason(
                                 Code.CONFLICT,
-                                "Nothing was changed. The time zone must be UTC or a name like Europe/Berlin."))
-                .thenApply(plan -> Answers.json(200, DrillPlanView.of(plan, caller)));
+                                "Nothing was changed. The time zone must be UTC or a name like Europe/Berlin."));
+return Answers.json(200, DrillPlanView.of(plan, caller));
     }
 }

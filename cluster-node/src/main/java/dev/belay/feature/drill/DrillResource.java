@@ -23,7 +23,7 @@ record DrillResource(ApiContext api, Drills drills) implements Resource {
         routes.onNamed("showDrill", this::lastDrill);
     }
 
-    private CompletionStage<HttpResponse> drill(String name, HttpRequest request) {
+    private HttpResponse drill(String name, HttpRequest request) {
         boolean mayBeOff = Query.of(request, SWITCH_OFF).flag(SWITCH_OFF, false);
         var server = new NodeLookup(api.reader()).server(name).name();
         var wish =
@@ -32,25 +32,24 @@ record DrillResource(ApiContext api, Drills drills) implements Resource {
                         "/api/v1/servers/%s/drill".formatted(server),
                         "Retrying is safe: only one drill runs at a time",
                         true);
-        return api.carrier()
+        var drill = api.carrier()
                 .carry(
                         wish,
                         drills.beginDrill(server, mayBeOff),
                         Carrier.conflict(
                                 "The drill was not started. See the predicted outcome: belay what-if %s, or GET /api/v1/servers/%s/what-if."
-                                        .formatted(server, server)))
-                .thenApply(drill -> Answers.json(202, DrillView.of(drill)));
+                                        .formatted(server, server)));
+return Answers.json(202, DrillView.of(drill));
     }
 
-    private CompletionStage<HttpResponse> lastDrill(String name, HttpRequest request) {
+    private HttpResponse lastDrill(String name, HttpRequest request) {
         Query.of(request);
         var server = new NodeLookup(api.reader()).server(name).name();
         var caller = Caller.of(request);
-        return CompletableFuture.completedFuture(
-                Answers.json(
+        return Answers.json(
                         200,
                         drills.lastDrill(server)
                                 .map(drill -> DrillView.of(drill.only(caller::mayAskFor)))
-                                .orElseGet(() -> DrillView.none(server))));
+                                .orElseGet(() -> DrillView.none(server)));
     }
 }

@@ -1,5 +1,6 @@
 package dev.belay.feature.drill;
 
+import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.decision.drill.Drill;
@@ -90,16 +91,12 @@ public final class DrillRunner implements Drills {
 
     @Override
     public CompletionStage<Reply<Drill>> beginDrill(ServerName server, boolean mayBeOff) {
-        var refusal = refusal(server, mayBeOff);
-        CompletionStage<Optional<String>> agreed =
-                refusal.isPresent() ? CompletableFuture.completedFuture(refusal) : agreed(server);
-        return agreed
-                // Something may have happened while they were asked.
-                .thenApply(no -> no.or(() -> refusal(server, mayBeOff)))
-                .thenApply(no ->
-                        no.<Reply<Drill>>map(why -> Reply.conflict(why))
-                                .orElseGet(() -> new Reply.Done<>(cutOff(server))));
-    }
+return Handlers.start(() -> {
+// Something may have happened while they were asked.
+var refusal = refusal(server, mayBeOff).or(() -> agreed(server)).or(() -> refusal(server, mayBeOff));
+return refusal.isPresent() ? Reply.conflict(refusal.get()) : new Reply.Done<>(cutOff(server));
+});
+}
 
     /** Why this server cannot be cut off now, as far as this node knows; empty: it can. */
     Optional<String> refusal(ServerName server, boolean mayBeOff) {
@@ -116,28 +113,23 @@ public final class DrillRunner implements Drills {
      * Has the server get ready, and then asks all others, in this order (see {@link DrillActor}).
      * One that never joined has no drill, and one that is lost has forbidden this one.
      */
-    private CompletionStage<Optional<String>> agreed(ServerName server) {
+    private Optional<String> agreed(ServerName server) {
         var agreed = consent(server, DrillActor.GetReady::new);
         for (var other : reader.nodes()) {
             if (other.role().equals("server")
                     && other.reachable()
                     && !other.name().equals(server)) {
                 agreed =
-                        agreed.thenCompose(no ->
-                                no.isPresent()
-                                        ? CompletableFuture.completedFuture(no)
-                                        : consent(other.name(), DrillActor.AskFree::new));
+                        agreed.or(() -> consent(other.name(), DrillActor.AskFree::new));
             }
         }
         return agreed;
     }
 
-    private CompletionStage<Optional<String>> consent(
+    private Optional<String> consent(
             ServerName server, Function<ActorRef<Consent>, DrillActor.Message> question) {
-        return servers.ask(server, question)
-                .thenApply(Consent::refusal)
-                .exceptionally(_ -> Optional.of(server + " is not responding"));
-    }
+try { return Handlers.await(servers.ask(server, question)).refusal(); } catch (RuntimeException _) { return Optional.of(server + " is not responding"); }
+}
 
     private Drill cutOff(ServerName server) {
         var seen = ClusterObserver.by(reader);

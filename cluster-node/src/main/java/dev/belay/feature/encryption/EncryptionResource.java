@@ -62,17 +62,17 @@ record EncryptionResource(ApiContext api) implements Resource {
         routes.onNamed("renewKey", this::renew);
     }
 
-    private CompletionStage<HttpResponse> show(HttpRequest request) {
+    private HttpResponse show(HttpRequest request) {
         Query.of(request);
         return api.show(view(api.state(Singletons.ENCRYPTION)));
     }
 
-    private CompletionStage<HttpResponse> begin(HttpRequest request) {
+    private HttpResponse begin(HttpRequest request) {
         Query.of(request);
         return carry(request, "enable encryption", new EncryptionInput.Choose(true));
     }
 
-    private CompletionStage<HttpResponse> end(HttpRequest request) {
+    private HttpResponse end(HttpRequest request) {
         return carry(
                 request,
                 "disable encryption",
@@ -83,7 +83,7 @@ record EncryptionResource(ApiContext api) implements Resource {
     }
 
     /** Who is off would not know the new key, and not hear the node by it. */
-    private CompletionStage<HttpResponse> renew(String name, HttpRequest request) {
+    private HttpResponse renew(String name, HttpRequest request) {
         Query.of(request);
         var node = known(name);
         var away =
@@ -125,9 +125,9 @@ record EncryptionResource(ApiContext api) implements Resource {
         return new EncryptionInput.ForgetKey(node.name());
     }
 
-    private CompletionStage<HttpResponse> carry(
+    private HttpResponse carry(
             HttpRequest request, String what, EncryptionInput wish) {
-        return api.carrier()
+        var after = api.carrier()
                 .carry(
                         Carrier.Wish.idempotent(what, PATH),
                         api.entities()
@@ -135,8 +135,8 @@ record EncryptionResource(ApiContext api) implements Resource {
                                         Singletons.ENCRYPTION,
                                         wish,
                                         Optional.of(Caller.of(request).asks(wish))),
-                        Carrier.conflict("Nothing was changed."))
-                .thenApply(after -> Answers.json(200, view(after)));
+                        Carrier.conflict("Nothing was changed."));
+return Answers.json(200, view(after));
     }
 
     private EncryptionView view(Encryption state) {

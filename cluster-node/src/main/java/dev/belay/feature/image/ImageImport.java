@@ -1,5 +1,6 @@
 package dev.belay.feature.image;
 
+import dev.belay.http.Handlers;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.Asked;
 import dev.belay.decision.image.ImageInput;
@@ -32,13 +33,8 @@ record ImageImport(NodeContext node) implements ImageResource.Importer {
                                     "%s is a witness and does not store images. Send the request to a server that has the file"
                                             .formatted(node.settings().self().name()))));
         }
-        return jobs.add(name, file, image -> record(image, by))
-                .<Reply<Source<Progress, ?>>>thenApply(job -> new Reply.Done<>(job.progress()))
-                .exceptionallyCompose(thrown ->
-                        Failures.unwrap(thrown) instanceof HypervisorException why
-                                ? CompletableFuture.completedFuture(
-                                        Reply.conflict(String.valueOf(why.getMessage())))
-                                : CompletableFuture.failedFuture(thrown));
+        var job = jobs.add(name, file, image -> record(image, by));
+return Handlers.start(() -> { try { return new Reply.Done<>(Handlers.await(job).progress()); } catch (HypervisorException e) { return Reply.conflict(String.valueOf(e.getMessage())); } });
     }
 
     /** Returns why the cluster refused the image. Blocks. */

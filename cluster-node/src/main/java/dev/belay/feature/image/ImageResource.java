@@ -1,5 +1,6 @@
 package dev.belay.feature.image;
 
+import dev.belay.http.Handlers;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.Asked;
 import dev.belay.decision.access.Role;
@@ -82,18 +83,16 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         routes.onNamed("removeImage", this::remove);
     }
 
-    private CompletionStage<HttpResponse> list(HttpRequest request) {
+    private HttpResponse list(HttpRequest request) {
         Query.of(request);
         var caller = Caller.of(request);
-        return api.carrier()
-                .within(copies())
-                .thenApply(copies ->
-                        Answers.json(
+        var copies = copies();
+return Answers.json(
                                 200,
                                 api.state(Singletons.IMAGES).all().stream()
                                         .map(image -> view(image, copies, caller::mayAskFor))
                                         .toList(),
-                                Answers.current(api.reader().isCurrent())));
+                                Answers.current(api.reader().isCurrent()));
     }
 
     private ImageView view(
@@ -122,7 +121,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                 .getOrDefault(image.reference(), "not transferred yet");
     }
 
-    private CompletionStage<HttpResponse> add(String name, HttpRequest request) {
+    private HttpResponse add(String name, HttpRequest request) {
         var query = Query.of(request, "from", "url", "sha256", "allowLocal");
         if (query.text("url").isPresent()) {
             return download(name, query, request);
@@ -143,21 +142,12 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                         "Parameter 'from' must be the absolute path of a file on the server that receives the request. Nothing was changed.",
                                         "For example: ?from=/srv/debian.qcow2"));
         var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
-        CompletionStage<Source<Progress, ?>> progress =
-                expected.sha256().isPresent()
-                        ? refuseName(name)
-                                .thenApply(_ ->
-                                        new RemoteImages(importer, transfers, expected)
-                                                .verify(name, file, by))
-                        : refuseName(name)
-                                .thenCompose(
-                                        _ -> api.carrier().within(importer.add(name, file, by)))
-                                .thenApply(RemoteImages::progress);
-        return progress.thenApply(
-                lines -> api.tasks().answer(request, "Add image " + name, Optional.empty(), lines));
+        refuseName(name);
+Source<Progress, ?> lines = expected.sha256().isPresent() ? new RemoteImages(importer, transfers, expected).verify(name, file, by) : RemoteImages.progress(api.carrier().within(importer.add(name, file, by)));
+return api.tasks().answer(request, "Add image " + name, Optional.empty(), lines);
     }
 
-    private CompletionStage<HttpResponse> download(String name, Query query, HttpRequest request) {
+    private HttpResponse download(String name, Query query, HttpRequest request) {
         var url =
                 query.text("url")
                         .flatMap(ImageDownload::webAddress)
@@ -179,28 +169,25 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                         InetAddress::getAllByName,
                         api.reader().nodes());
         var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
-        return refuseName(name)
-                .thenApply(_ ->
-                        api.tasks()
+        refuseName(name);
+return api.tasks()
                                 .answer(
                                         request,
                                         "Download image " + name,
                                         Optional.empty(),
                                         new RemoteImages(importer, transfers, expected)
-                                                .download(name, download, url, allowLocal, by)));
+                                                .download(name, download, url, allowLocal, by));
     }
 
-    private CompletionStage<HttpResponse> upload(String name, HttpRequest request) {
+    private HttpResponse upload(String name, HttpRequest request) {
         var expected = ExpectedChecksum.of(Query.of(request, "sha256"));
         var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
-        return refuseName(name)
-                .thenCompose(_ ->
-                        new RemoteImages(importer, transfers, expected).upload(name, request, by))
-                .thenApply(lines ->
-                        api.tasks().answer(request, "Add image " + name, Optional.empty(), lines));
+        refuseName(name);
+var lines = new RemoteImages(importer, transfers, expected).upload(name, request, by);
+return api.tasks().answer(request, "Add image " + name, Optional.empty(), lines);
     }
 
-    private CompletionStage<Boolean> refuseName(String name) {
+    private void refuseName(String name) {
         if (!ClusterImage.NAME.matcher(name).matches()) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
@@ -208,18 +195,15 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                             .formatted(Query.shown(name)),
                     "Choose another name: belay image add <file> --as <name>");
         }
-        return refuseIfThere(name);
+        refuseIfThere(name);
     }
 
     /** An image that no server has any more can be brought back, with the same bytes. */
-    private CompletionStage<Boolean> refuseIfThere(String name) {
+    private void refuseIfThere(String name) {
         var known = api.state(Singletons.IMAGES).find(name);
-        return known.isEmpty()
-                ? CompletableFuture.completedFuture(false)
-                : api.carrier()
-                        .within(copies())
-                        .thenApply(copies -> {
-                            if (copies.keySet().stream()
+        if (known.isEmpty()) { return; }
+var copies = copies();
+if (copies.keySet().stream()
                                     .anyMatch(
                                             server -> why(copies, server, known.get()).isEmpty())) {
                                 throw new ProblemException(
@@ -229,15 +213,13 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                         "Choose another name, or remove the existing image first: belay image remove "
                                                 + name);
                             }
-                            return true;
-                        });
     }
 
     /**
      * Somebody may just be making a VM of it, of which this node has not heard. Servers keep the
      * file for a while, and for as long as that VM names it.
      */
-    private CompletionStage<HttpResponse> remove(String name, HttpRequest request) {
+    private HttpResponse remove(String name, HttpRequest request) {
         Query.of(request);
         if (!api.reader().isCurrent()) {
             throw new ProblemException(
@@ -252,7 +234,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         }
         var by = Caller.of(request);
         var wish = new ImageInput.RemoveImage(name);
-        return api.carrier()
+        api.carrier()
                 .carry(
                         new Carrier.Wish(
                                 "remove image " + name,
@@ -260,19 +242,19 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                 "Retrying is safe: if the image was removed, the retry fails with 'image-not-found'",
                                 true),
                         api.entities().request(Singletons.IMAGES, wish, Optional.of(by.asks(wish))),
-                        refused -> refused(name, refused))
-                .thenCompose(_ -> removed(image, by));
+                        refused -> refused(name, refused));
+return removed(image, by);
     }
 
     /** Takes the removal back if another node has made a VM of the image meanwhile. */
-    private CompletionStage<HttpResponse> removed(ClusterImage image, Caller by) {
+    private HttpResponse removed(ClusterImage image, Caller by) {
         var name = image.name();
         var users = ImageUsers.of(image, api.reader().vms());
         if (users.isEmpty()) {
-            return CompletableFuture.completedFuture(Answers.json(200, Map.of("name", name)));
+            return Answers.json(200, Map.of("name", name));
         }
         var wish = new ImageInput.AddImage(image);
-        return api.carrier()
+        api.carrier()
                 .carry(
                         new Carrier.Wish(
                                 "restore image " + name,
@@ -280,8 +262,8 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                 "Retrying is safe: the image is kept as long as a VM uses it",
                                 true),
                         api.entities().request(Singletons.IMAGES, wish, Optional.of(by.asks(wish))),
-                        refused -> refused(name, refused))
-                .thenCompose(_ -> CompletableFuture.failedFuture(inUse(name, users)));
+                        refused -> refused(name, refused));
+throw inUse(name, users);
     }
 
     private static ProblemException inUse(String name, List<VmName> users) {
@@ -316,16 +298,13 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     }
 
     /** Returns what each server that answers lacks of the images. */
-    private CompletionStage<Map<ServerName, Map<String, String>>> copies() {
-        return api.reader().versionRefusal(ImageFeature.SINCE).isPresent()
-                ? CompletableFuture.completedFuture(Map.of())
-                : api.servers()
-                        .askAll(ServerDesk.ListImages::new)
-                        .thenApply(answers ->
-                                answers.entrySet().stream()
+    private Map<ServerName, Map<String, String>> copies() {
+        if (api.reader().versionRefusal(ImageFeature.SINCE).isPresent()) { return Map.of(); }
+var answers = Handlers.await(api.servers().askAll(ServerDesk.ListImages::new));
+return answers.entrySet().stream()
                                         .collect(
                                                 Collectors.toMap(
                                                         Map.Entry::getKey,
-                                                        answer -> answer.getValue().lacking())));
+                                                        answer -> answer.getValue().lacking()));
     }
 }

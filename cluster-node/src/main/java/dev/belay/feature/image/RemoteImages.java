@@ -1,5 +1,6 @@
 package dev.belay.feature.image;
 
+import dev.belay.http.Handlers;
 import dev.belay.backup.Checksum;
 import dev.belay.decision.access.Asked;
 import dev.belay.entity.Reply;
@@ -73,7 +74,7 @@ record RemoteImages(
         return releasing(
                 Tasks.then(
                         verifying,
-                        _ -> importer.add(name, path, by).thenApply(RemoteImages::progress)),
+                        _ -> progress(Handlers.await(importer.add(name, path, by)))),
                 slot);
     }
 
@@ -101,8 +102,8 @@ record RemoteImages(
         return job.progress();
     }
 
-    /** Completes when the body is stored, with the progress of adding it. */
-    CompletionStage<Source<Progress, ?>> upload(String name, HttpRequest request, Asked by) {
+    /** Returns when the body is stored, with the progress of adding it. */
+    Source<Progress, ?> upload(String name, HttpRequest request, Asked by) {
         var transfer = transfer();
         var file = transfer.reserve(name);
         var entity = request.entity().withoutSizeLimit();
@@ -111,8 +112,7 @@ record RemoteImages(
                         .runWith(
                                 StreamConverters.asInputStream(ImageTransfer.LONGEST_SILENCE),
                                 Tasks.materializer(request));
-        return CompletableFuture.runAsync(
-                        () -> {
+        Runnable receive = () -> {
                             try (body) {
                                 transfer.receive(
                                         body,
@@ -127,22 +127,13 @@ record RemoteImages(
                                                 .formatted(e.getMessage()),
                                         "Check the file, the connection and the free space, and try again.");
                             }
-                        },
-                        work -> Thread.ofPlatform().daemon().name("upload " + name).start(work))
-                .thenCompose(_ -> add(name, file, by))
-                .whenComplete((_, failure) -> {
-                    if (failure != null) {
-                        transfer.release(file);
-                    }
-                })
-                .thenApply(lines -> releasing(lines, file));
+                        };
+try { Handlers.await(Handlers.offload("upload " + name, receive)); return releasing(add(name, file, by), file); } catch (RuntimeException | Error e) { Handlers.await(Handlers.offload("discard " + name, () -> transfer.release(file))); throw e; }
     }
 
-    private CompletionStage<Source<Progress, ?>> add(String name, Path file, Asked by) {
-        return importer.add(name, file.toString(), by)
-                .thenApply(begun -> withoutPath(begun, file))
-                .thenApply(RemoteImages::progress);
-    }
+    private Source<Progress, ?> add(String name, Path file, Asked by) {
+return progress(withoutPath(Handlers.await(importer.add(name, file.toString(), by)), file));
+}
 
     static Source<Progress, ?> progress(Reply<Source<Progress, ?>> begun) {
         return Carrier.done(

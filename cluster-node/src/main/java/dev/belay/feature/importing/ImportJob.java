@@ -84,8 +84,7 @@ final class ImportJob {
         requested = specs.size();
         var warnings =
                 creator.create(specs.stream().map(VmFile::parsed).toList())
-                        .toCompletableFuture()
-                        .join();
+                        ;
         var vms = new ArrayList<ImportResource.ImportedVm>();
         for (int k = 0; k < specs.size(); k++) {
             var vm = plan.vms().get(k);

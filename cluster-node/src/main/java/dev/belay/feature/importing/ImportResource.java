@@ -1,5 +1,6 @@
 package dev.belay.feature.importing;
 
+import dev.belay.http.Handlers;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.feature.vm.VmCreator;
 import dev.belay.foreign.ImportException;
@@ -54,7 +55,7 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
         routes.on("importVms", this::begin);
     }
 
-    private CompletionStage<HttpResponse> begin(HttpRequest request) {
+    private HttpResponse begin(HttpRequest request) {
         boolean dryRun = Query.of(request, "dryRun").flag("dryRun", false);
         var caller = Caller.of(request);
         if (!caller.may().isForAllVms()) {
@@ -70,34 +71,31 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
                                 "Send the request to the server that has the files (--api)."));
         var plan = read(files, wish);
         if (dryRun) {
-            return awaitBriefly(plan)
-                    .thenApply(_ -> {
-                        if (!plan.isDone()) {
+            awaitBriefly(plan);
+if (!plan.isDone()) {
                             throw conflict(
                                     "Timed out reading the source for a preview.",
                                     "Check that its storage is responding. The import itself has no time limit.");
                         }
                         return preview(plan.join());
-                    });
         }
         var creator = new VmCreator(api, caller);
         var checked =
-                plan.thenCompose(read -> check(read, creator, files.server()).thenApply(_ -> read));
+                Handlers.start(() -> { var read = Handlers.await(plan); check(read, creator, files.server()); return read; });
         var title = "Import " + Fields.shown(String.valueOf(wish.path().getFileName()));
         // If the checks take long, the job waits for them, and reports a refusal in its stream.
-        return awaitBriefly(checked)
-                .thenApply(_ -> ImportJob.start(checked, files, creator))
-                .thenApply(job ->
-                        api.tasks().answer(request, title, Optional.empty(), job.progress()));
+        awaitBriefly(checked);
+var job = ImportJob.start(checked, files, creator);
+return api.tasks().answer(request, title, Optional.empty(), job.progress());
     }
 
-    /** Completes like the plan, or normally when the HTTP response cannot wait any longer. */
-    private static CompletionStage<?> awaitBriefly(CompletableFuture<ImportPlan> plan) {
-        return plan.thenApply(_ -> true)
-                .completeOnTimeout(false, READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    /** Waits for the plan and throws its failure, but returns when the HTTP response cannot wait any longer. */
+    private static void awaitBriefly(CompletableFuture<ImportPlan> plan) {
+        Handlers.await(plan.thenApply(_ -> true)
+                .completeOnTimeout(false, READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
     }
 
-    private CompletionStage<?> check(ImportPlan plan, VmCreator creator, ServerName self) {
+    private void check(ImportPlan plan, VmCreator creator, ServerName self) {
         api.reader()
                 .versionRefusal(SINCE)
                 .ifPresent(why -> {
@@ -125,14 +123,10 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
         }
         // Only this server will have the disks at the first start.
         var here = new Placement(List.of(self), List.of(), List.of());
-        return creator.check(
-                        plan.vms().stream()
+        try { creator.check(plan.vms().stream()
                                 .map(vm ->
                                         VmFile.parsed(plan.withEmptyDisks(vm)).withPlacement(here))
-                                .toList())
-                .exceptionally(failure -> {
-                    if (Failures.unwrap(failure) instanceof ProblemException e
-                            && e.problem().code() == Problem.Code.NO_SERVER_FITS) {
+                                .toList()); } catch (ProblemException e) { if (e.problem().code() == Problem.Code.NO_SERVER_FITS) {
                         throw new ProblemException(
                                 new Problem(
                                         e.problem().code(),
@@ -143,9 +137,7 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
                                                         "this server, where it has to start first"),
                                         "Correct the options, fix this server, or import on another one.",
                                         e.problem().more()));
-                    }
-                    throw new CompletionException(Failures.unwrap(failure));
-                });
+                    } throw e; }
     }
 
     private static HttpResponse preview(ImportPlan plan) {

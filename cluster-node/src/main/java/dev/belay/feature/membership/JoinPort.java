@@ -1,5 +1,6 @@
 package dev.belay.feature.membership;
 
+import dev.belay.http.Handlers;
 import dev.belay.http.Answers;
 import dev.belay.http.Bodies;
 import dev.belay.http.Faults;
@@ -36,6 +37,7 @@ public final class JoinPort {
     private final MembershipResource roster;
     private final Materializer materializer;
     private final RequestRate rate = new RequestRate(RATE, System::nanoTime);
+private final Handlers handlers = new Handlers();
 
     private JoinPort(MembershipResource roster, Materializer materializer) {
         this.roster = roster;
@@ -79,10 +81,8 @@ public final class JoinPort {
                     if (!rate.admitsOneMore()) {
                         throw new ProblemException(rate.refusal());
                     }
-                    return roster.join(request.withEntity(body));
+                    return handlers.submit(() -> roster.join(request.withEntity(body)));
                 })
-                .exceptionallyCompose(thrown ->
-                        CompletableFuture.completedFuture(
-                                Answers.problem(Faults.problem(thrown, "join request"), PATH)));
+                .exceptionally(thrown -> Answers.problem(Faults.problem(thrown, "join request"), PATH));
     }
 }

@@ -110,16 +110,15 @@ public record MembershipResource(ApiContext api, Members members) implements Res
         routes.onNamed("removeServer", this::remove);
     }
 
-    private CompletionStage<HttpResponse> invite(HttpRequest request) {
+    private HttpResponse invite(HttpRequest request) {
         Query.of(request);
         var token = Secrets.joinToken();
-        return carry(
+        carry(
                         Optional.of(Caller.of(request)),
                         "create join token",
                         new MembershipInput.Invite(Secrets.hash(token)),
-                        "Retrying is safe: an unused token expires within an hour")
-                .thenApply(_ ->
-                        Answers.json(
+                        "Retrying is safe: an unused token expires within an hour");
+return Answers.json(
                                 201,
                                 new Ticket(
                                         token
@@ -128,7 +127,7 @@ public record MembershipResource(ApiContext api, Members members) implements Res
                                                         .map(it -> "." + it)
                                                         .orElse(""),
                                         ownAddress(),
-                                        Instant.now().plus(MembershipLife.TOKEN_LASTS))));
+                                        Instant.now().plus(MembershipLife.TOKEN_LASTS)));
     }
 
     private String ownAddress() {
@@ -139,19 +138,18 @@ public record MembershipResource(ApiContext api, Members members) implements Res
                 .orElse("");
     }
 
-    private CompletionStage<HttpResponse> remove(String name, HttpRequest request) {
+    private HttpResponse remove(String name, HttpRequest request) {
         Query.of(request);
         var node = name(name);
-        return carry(
+        var roster = carry(
                         Optional.of(Caller.of(request)),
                         "remove node " + node,
                         new MembershipInput.Remove(node, members.removalRefusal().apply(node)),
-                        "Retrying is safe: removing a node twice has no further effect")
-                .thenApply(roster ->
-                        Answers.json(
+                        "Retrying is safe: removing a node twice has no further effect");
+return Answers.json(
                                 200,
                                 new Removal(
-                                        node, roster.nodes().stream().map(Member::name).toList())));
+                                        node, roster.nodes().stream().map(Member::name).toList()));
     }
 
     private static ServerName name(String text) {
@@ -166,7 +164,7 @@ public record MembershipResource(ApiContext api, Members members) implements Res
     }
 
     /** From a machine that is no node yet, over the cluster's own network. */
-    CompletionStage<HttpResponse> join(HttpRequest request) {
+    HttpResponse join(HttpRequest request) {
         var wish =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
@@ -186,7 +184,7 @@ public record MembershipResource(ApiContext api, Members members) implements Res
     }
 
     /** The new node gets its answer when its key is told: the others know by that whom to hear. */
-    private CompletionStage<HttpResponse> join(
+    private HttpResponse join(
             MembershipInput.Enter wish, Optional<EncryptionInput.Admit> key) {
         var encryption = api.state(Singletons.ENCRYPTION);
         if (encryption.wanted() && key.isEmpty()) {
@@ -202,7 +200,7 @@ public record MembershipResource(ApiContext api, Members members) implements Res
             told.ifPresent(half -> mustBeHeard(encryption, half));
         }
         var leaving = wish.insteadOf().flatMap(members.removalRefusal());
-        return carry(
+        var roster = carry(
                         Optional.empty(),
                         "join node %s from %s".formatted(wish.name(), wish.address()),
                         new MembershipInput.Enter(
@@ -212,11 +210,9 @@ public record MembershipResource(ApiContext api, Members members) implements Res
                                 wish.address(),
                                 wish.insteadOf(),
                                 leaving),
-                        "Retrying is safe: the same token and name give the same result")
-                .thenCompose(roster ->
-                        admitted(told)
-                                .thenApply(after ->
-                                        Answers.json(200, Admission.of(roster, wish, after))));
+                        "Retrying is safe: the same token and name give the same result");
+var after = admitted(told);
+return Answers.json(200, Admission.of(roster, wish, after));
     }
 
     /** Before the node is in the list: there it would stay, and its token be used up. */
@@ -228,14 +224,13 @@ public record MembershipResource(ApiContext api, Members members) implements Res
         }
     }
 
-    private CompletionStage<Optional<Encryption>> admitted(Optional<EncryptionInput.Admit> key) {
+    private Optional<Encryption> admitted(Optional<EncryptionInput.Admit> key) {
         if (key.isEmpty()) {
             // The new node will read all that ever was, and must not follow what is over.
-            return CompletableFuture.completedFuture(
-                    Optional.of(api.state(Singletons.ENCRYPTION))
-                            .filter(past -> past.changes() > 0));
+            return Optional.of(api.state(Singletons.ENCRYPTION))
+                            .filter(past -> past.changes() > 0);
         }
-        return api.carrier()
+        return Optional.of(api.carrier()
                 .carry(
                         new Carrier.Wish(
                                 "register key of " + key.get().node(),
@@ -243,8 +238,7 @@ public record MembershipResource(ApiContext api, Members members) implements Res
                                 "Retrying is safe: the same token and name give the same result",
                                 true),
                         api.entities().request(Singletons.ENCRYPTION, key.get(), Optional.empty()),
-                        Carrier.conflict("Fix the problem and join again."))
-                .thenApply(Optional::of);
+                        Carrier.conflict("Fix the problem and join again.")));
     }
 
     private static MembershipInput.Enter wish(Fields fields) {
@@ -268,7 +262,7 @@ public record MembershipResource(ApiContext api, Members members) implements Res
                 Optional.empty());
     }
 
-    private CompletionStage<MemberList> carry(
+    private MemberList carry(
             Optional<Caller> caller, String what, MembershipInput wish, String repeat) {
         return api.carrier()
                 .carry(

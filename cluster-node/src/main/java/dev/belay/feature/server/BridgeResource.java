@@ -1,5 +1,6 @@
 package dev.belay.feature.server;
 
+import dev.belay.http.Handlers;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Query;
 import dev.belay.http.Resource;
@@ -26,14 +27,13 @@ record BridgeResource(ApiContext api) implements Resource {
         routes.on("listBridges", this::list);
     }
 
-    private CompletionStage<HttpResponse> list(HttpRequest request) {
+    private HttpResponse list(HttpRequest request) {
         Query.of(request);
         List<ServerName> asked =
                 api.reader().version() < SINCE ? List.of() : api.servers().reachable();
-        return api.servers()
-                .askEach(asked, ServerDesk.ListBridges::new, Duration.ofSeconds(1))
-                .thenCompose(answers -> {
-                    var servers = new TreeMap<String, Set<String>>();
+        var answers = Handlers.await(api.servers()
+                .askEach(asked, ServerDesk.ListBridges::new, Duration.ofSeconds(1)));
+var servers = new TreeMap<String, Set<String>>();
                     answers.forEach((server, answer) ->
                             answer.names()
                                     .forEach(name ->
@@ -44,6 +44,5 @@ record BridgeResource(ApiContext api) implements Resource {
                                     .map(one ->
                                             new Bridge(one.getKey(), List.copyOf(one.getValue())))
                                     .toList());
-                });
     }
 }

@@ -34,13 +34,12 @@ record DisarmResource(ApiContext api) implements Resource {
         routes.on("arm", this::arm);
     }
 
-    private CompletionStage<HttpResponse> show(HttpRequest request) {
+    private HttpResponse show(HttpRequest request) {
         Query.of(request);
-        return CompletableFuture.completedFuture(
-                Answers.json(200, DisarmView.of(api.reader().cluster())));
+        return Answers.json(200, DisarmView.of(api.reader().cluster()));
     }
 
-    private CompletionStage<HttpResponse> disarm(HttpRequest request) {
+    private HttpResponse disarm(HttpRequest request) {
         Query.of(request);
         var wish =
                 RequestBody.read(
@@ -67,7 +66,7 @@ record DisarmResource(ApiContext api) implements Resource {
                 "Retrying is safe: each request restarts the timer");
     }
 
-    private CompletionStage<HttpResponse> arm(HttpRequest request) {
+    private HttpResponse arm(HttpRequest request) {
         Query.of(request);
         return carry(
                 Caller.of(request),
@@ -76,14 +75,14 @@ record DisarmResource(ApiContext api) implements Resource {
                 "Retrying is safe: arming an armed cluster has no effect");
     }
 
-    private CompletionStage<HttpResponse> carry(
+    private HttpResponse carry(
             Caller caller, String what, ClusterInput.Request wish, String repeat) {
-        return api.carrier()
+        var state = api.carrier()
                 .carry(
                         new Carrier.Wish(what, "/api/v1/disarm", repeat, true),
                         api.entities().request(wish, caller.asks(wish)),
-                        DisarmResource::refused)
-                .thenApply(state -> Answers.json(200, DisarmView.of(state)));
+                        DisarmResource::refused);
+return Answers.json(200, DisarmView.of(state));
     }
 
     private static Problem refused(Reply.Refused<ClusterState> refused) {

@@ -1,5 +1,6 @@
 package dev.belay.feature.server;
 
+import dev.belay.http.Handlers;
 import dev.belay.admin.NodeInfo;
 import dev.belay.entity.Reply;
 import dev.belay.feature.Feature;
@@ -19,7 +20,7 @@ public final class ServerFeature {
     private ServerFeature() {}
 
     public static Feature of(NodeContext node) {
-        return new Feature(api -> resources(api, name -> readmit(node, name)));
+        return new Feature(api -> resources(api, name -> Handlers.start(() -> readmit(node, name))));
     }
 
     /**
@@ -34,15 +35,8 @@ public final class ServerFeature {
                 new BridgeResource(api));
     }
 
-    private static CompletionStage<Reply<NodeInfo>> readmit(NodeContext node, ServerName name) {
-        return node.journal()
-                .readmit(name.value())
-                .<Reply<NodeInfo>>thenApply(
-                        _ -> new Reply.Done<>(new NodeLookup(node.reader()).node(name.value())))
-                .exceptionallyCompose(thrown ->
-                        Failures.unwrap(thrown) instanceof JournalException.Refused refused
-                                ? CompletableFuture.completedFuture(
-                                        Reply.conflict(String.valueOf(refused.getMessage())))
-                                : CompletableFuture.failedFuture(thrown));
-    }
+    private static Reply<NodeInfo> readmit(NodeContext node, ServerName name) {
+try { Handlers.await(node.journal().readmit(name.value())); } catch (JournalException.Refused refused) { return Reply.conflict(String.valueOf(refused.getMessage())); }
+return new Reply.Done<>(new NodeLookup(node.reader()).node(name.value()));
+}
 }

@@ -42,19 +42,19 @@ record ServerResource(
         routes.onNamed("readmitServer", this::readmit);
     }
 
-    private CompletionStage<HttpResponse> list(HttpRequest request) {
+    private HttpResponse list(HttpRequest request) {
         Query.of(request);
         var caller = Caller.of(request);
         return api.show(
                 new NodeLookup(api.reader()).nodes().map(node -> shown(node, caller)).toList());
     }
 
-    private CompletionStage<HttpResponse> show(String name, HttpRequest request) {
+    private HttpResponse show(String name, HttpRequest request) {
         Query.of(request);
         return api.show(shown(new NodeLookup(api.reader()).node(name), Caller.of(request)));
     }
 
-    private CompletionStage<HttpResponse> release(String name, HttpRequest request) {
+    private HttpResponse release(String name, HttpRequest request) {
         Query.of(request);
         return carry(
                 Caller.of(request),
@@ -63,7 +63,7 @@ record ServerResource(
                 "Retrying is safe: releasing a server that is not quarantined has no effect");
     }
 
-    private CompletionStage<HttpResponse> maintain(String name, HttpRequest request) {
+    private HttpResponse maintain(String name, HttpRequest request) {
         boolean restart = Query.of(request, RESTART).flag(RESTART, false);
         return carry(
                 Caller.of(request),
@@ -72,7 +72,7 @@ record ServerResource(
                 "Retrying is safe: a server in maintenance mode stays in maintenance mode");
     }
 
-    private CompletionStage<HttpResponse> activate(String name, HttpRequest request) {
+    private HttpResponse activate(String name, HttpRequest request) {
         Query.of(request);
         return carry(
                 Caller.of(request),
@@ -81,7 +81,7 @@ record ServerResource(
                 "Retrying is safe: activating an active server has no effect");
     }
 
-    private CompletionStage<HttpResponse> confirmOff(String name, HttpRequest request) {
+    private HttpResponse confirmOff(String name, HttpRequest request) {
         Query.of(request);
         var server = new NodeLookup(api.reader()).server(name);
         RequestBody.read(
@@ -99,7 +99,7 @@ record ServerResource(
                 "Retrying is safe as long as the server is powered off");
     }
 
-    private CompletionStage<HttpResponse> readmit(String name, HttpRequest request) {
+    private HttpResponse readmit(String name, HttpRequest request) {
         Query.of(request);
         var node = new NodeLookup(api.reader()).node(name);
         return carry(
@@ -109,7 +109,7 @@ record ServerResource(
                 "Retrying is safe as long as the node has not been restarted");
     }
 
-    private CompletionStage<HttpResponse> carry(
+    private HttpResponse carry(
             Caller caller, NodeInfo server, ServerInput.Request request, String repeat) {
         return carry(
                 server,
@@ -118,7 +118,7 @@ record ServerResource(
                 repeat);
     }
 
-    private CompletionStage<HttpResponse> carry(
+    private HttpResponse carry(
             NodeInfo node, String what, CompletionStage<Reply<NodeInfo>> asked, String repeat) {
         var wish =
                 new Carrier.Wish(
@@ -126,14 +126,14 @@ record ServerResource(
                         "/api/v1/servers/" + node.name(),
                         repeat,
                         true);
-        return api.carrier()
+        var carried = api.carrier()
                 .carry(
                         wish,
                         asked,
                         Carrier.byReason(
                                 Code.SERVER_NOT_FOUND,
-                                "Check the server's status: belay server list, belay server show, or the 'explanation' field of GET /api/v1/servers."))
-                .thenApply(carried -> Answers.json(202, shown(carried, Caller.ROOT)));
+                                "Check the server's status: belay server list, belay server show, or the 'explanation' field of GET /api/v1/servers."));
+return Answers.json(202, shown(carried, Caller.ROOT));
     }
 
     private static Incarnation incarnation(NodeInfo server) {

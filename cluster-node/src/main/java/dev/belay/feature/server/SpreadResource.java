@@ -46,7 +46,7 @@ record SpreadResource(ApiContext api) implements Resource {
         routes.on("spread", this::spread);
     }
 
-    private CompletionStage<HttpResponse> propose(HttpRequest request) {
+    private HttpResponse propose(HttpRequest request) {
         Query.of(request);
         var theirs =
                 api.reader().vms().stream()
@@ -55,7 +55,7 @@ record SpreadResource(ApiContext api) implements Resource {
         return api.show(Spread.propose(theirs, api.reader().view(), Instant.now()));
     }
 
-    private CompletionStage<HttpResponse> spread(HttpRequest request) {
+    private HttpResponse spread(HttpRequest request) {
         Query.of(request);
         var steps =
                 RequestBody.read(
@@ -97,13 +97,12 @@ record SpreadResource(ApiContext api) implements Resource {
                             }
                             progress.tell(Progress.succeeded(Map.of()));
                         });
-        return CompletableFuture.completedFuture(
-                api.tasks()
+        return api.tasks()
                         .answer(
                                 request,
                                 "Spread VMs",
                                 Optional.empty(),
-                                job.progress()));
+                                job.progress());
     }
 
     /** Returns when the VM is protected on its new server. */
@@ -113,8 +112,7 @@ record SpreadResource(ApiContext api) implements Resource {
         var request = new VmInput.Move(to);
         if (api.carrier()
                         .within(api.entities().request(name, request, caller.asks(request)))
-                        .toCompletableFuture()
-                        .join()
+                        
                 instanceof Reply.Refused<VmState>(_, var why)) {
             throw stopped(name, why);
         }

@@ -1,5 +1,6 @@
 package dev.belay.feature.status;
 
+import dev.belay.http.Handlers;
 import dev.belay.cluster.JournalFeed;
 import dev.belay.cluster.JournalFeed.Entry;
 import dev.belay.decision.access.Asked;
@@ -58,7 +59,7 @@ final class EventResource extends AllDirectives implements Resource {
         routes.onStream("streamEvents", this::stream);
     }
 
-    private CompletionStage<HttpResponse> page(HttpRequest request) {
+    private HttpResponse page(HttpRequest request) {
         var query = Query.of(request, "from", "max", "name", "by", "latest");
         var about = about(query, Caller.of(request));
         var max = (int) query.number("max", 1, MOST).orElse(USUAL);
@@ -68,18 +69,13 @@ final class EventResource extends AllDirectives implements Resource {
                                 query.flag("latest", false)
                                         ? Math.max(1, feed.newestOffset() - max + 1)
                                         : 1);
-        return feed.read(from, max)
-                .toCompletableFuture()
-                .copy()
-                .orTimeout(limits.patience().toMillis(), TimeUnit.MILLISECONDS)
-                .thenApply(entries -> {
-                    var next = entries.isEmpty() ? from : entries.getLast().offset() + 1;
+        var entries = Handlers.await(feed.read(from, max), limits.patience());
+var next = entries.isEmpty() ? from : entries.getLast().offset() + 1;
                     return Answers.json(
                             200,
                             new Page(
                                     entries.stream().filter(about).map(EventView::of).toList(),
                                     next));
-                });
     }
 
     private Route stream(HttpRequest request) {

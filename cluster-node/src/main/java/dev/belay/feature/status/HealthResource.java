@@ -24,16 +24,16 @@ record HealthResource(ApiContext api) implements Resource {
 
     @Override
     public void register(RouteTable routes) {
-        routes.on("live", this::live);
-        routes.on("ready", this::ready);
+        routes.onImmediate("live", this::live);
+        routes.onImmediate("ready", this::ready);
     }
 
-    private CompletionStage<HttpResponse> live(HttpRequest request) {
+    private HttpResponse live(HttpRequest request) {
         Query.of(request);
-        return CompletableFuture.completedFuture(Answers.json(200, Map.of("live", true)));
+        return Answers.json(200, Map.of("live", true));
     }
 
-    private CompletionStage<HttpResponse> ready(HttpRequest request) {
+    private HttpResponse ready(HttpRequest request) {
         if (!Admitted.isIn(request)) {
             return isReady(request);
         }
@@ -43,7 +43,7 @@ record HealthResource(ApiContext api) implements Resource {
         if (readiness.ready()) {
             var body = Json.MAPPER.<ObjectNode>valueToTree(readiness);
             body.put("disarmed", disarming.orElse(null));
-            return CompletableFuture.completedFuture(Answers.json(200, body));
+            return Answers.json(200, body);
         }
         var more = new LinkedHashMap<String, Object>();
         more.put("ready", false);
@@ -60,7 +60,7 @@ record HealthResource(ApiContext api) implements Resource {
     }
 
     /** Answers a caller whom this node does not know, and tells nothing else about the cluster. */
-    private CompletionStage<HttpResponse> isReady(HttpRequest request) {
+    private HttpResponse isReady(HttpRequest request) {
         Query.of(request);
         if (!api.reader().readiness().ready()) {
             throw new ProblemException(
@@ -68,6 +68,6 @@ record HealthResource(ApiContext api) implements Resource {
                     "This node is not ready.",
                     "Try again later, or use another node. Authenticate to see the reason.");
         }
-        return CompletableFuture.completedFuture(Answers.json(200, Map.of("ready", true)));
+        return Answers.json(200, Map.of("ready", true));
     }
 }

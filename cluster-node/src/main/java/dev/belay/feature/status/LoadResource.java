@@ -1,5 +1,6 @@
 package dev.belay.feature.status;
 
+import dev.belay.http.Handlers;
 import dev.belay.admin.NodeInfo;
 import dev.belay.feature.vm.VmResource;
 import dev.belay.http.Answers;
@@ -32,15 +33,14 @@ record LoadResource(ApiContext api) implements Resource {
         routes.onNamed("showServerLoad", this::ofServer);
     }
 
-    private CompletionStage<HttpResponse> ofVm(String name, HttpRequest request) {
+    private HttpResponse ofVm(String name, HttpRequest request) {
         boolean wholeDay = wholeDay(request);
         var vm = VmResource.name(name);
-        return VmResource.finder(api)
-                .apply(vm)
-                .thenCompose(_ -> samples(api.servers().reachable(), Optional.of(vm), wholeDay));
+        VmResource.find(api, vm);
+return samples(api.servers().reachable(), Optional.of(vm), wholeDay);
     }
 
-    private CompletionStage<HttpResponse> ofServer(String name, HttpRequest request) {
+    private HttpResponse ofServer(String name, HttpRequest request) {
         boolean wholeDay = wholeDay(request);
         var servers =
                 api.reader().nodes().stream()
@@ -60,21 +60,19 @@ record LoadResource(ApiContext api) implements Resource {
         return Query.of(request, "day").flag("day", false);
     }
 
-    private CompletionStage<HttpResponse> samples(
+    private HttpResponse samples(
             List<ServerName> servers, Optional<VmName> vm, boolean wholeDay) {
-        return api.servers()
+        var answers = Handlers.await(api.servers()
                 .<ServerDesk.LoadTold>askEach(
                         api.reader().version() < SINCE ? List.of() : servers,
                         replyTo -> new ServerDesk.AskLoad(vm, wholeDay, replyTo),
-                        TIMEOUT)
-                .thenApply(answers -> {
-                    // In the five minutes of a migration, two servers have a sample.
+                        TIMEOUT));
+// In the five minutes of a migration, two servers have a sample.
                     var byTime = new TreeMap<Long, LoadSample>();
                     answers.values()
                             .forEach(answer ->
                                     answer.samples()
                                             .forEach(sample -> byTime.put(sample.at(), sample)));
                     return Answers.json(200, List.copyOf(byTime.values()));
-                });
     }
 }

@@ -77,7 +77,7 @@ public record MetricsResource(ApiContext api, Local local) implements Resource {
         routes.on("metrics", this::show);
     }
 
-    private CompletionStage<HttpResponse> show(HttpRequest request) {
+    private HttpResponse show(HttpRequest request) {
         Query.of(request);
         var caller = Caller.of(request);
         var all =
@@ -108,7 +108,7 @@ public record MetricsResource(ApiContext api, Local local) implements Resource {
             all.addAll(servers(seen));
             all.add(concerns(Status.of(seen, conditions)));
         }
-        return CompletableFuture.completedFuture(Answers.text(text(all)));
+        return Answers.text(text(all));
     }
 
     private static String text(List<MetricSnapshot> metrics) {

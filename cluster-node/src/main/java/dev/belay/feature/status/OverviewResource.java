@@ -62,7 +62,7 @@ final class OverviewResource implements Resource {
         routes.onNamed("forecastLoss", this::whatIf);
     }
 
-    private CompletionStage<HttpResponse> show(HttpRequest request) {
+    private HttpResponse show(HttpRequest request) {
         Query.of(request);
         var caller = Caller.of(request);
         var whole = ClusterObserver.by(reader);
@@ -79,13 +79,13 @@ final class OverviewResource implements Resource {
         return answer(seen, drawn.overview());
     }
 
-    private CompletionStage<HttpResponse> concerns(HttpRequest request) {
+    private HttpResponse concerns(HttpRequest request) {
         Query.of(request);
         var seen = ClusterObserver.by(reader, Caller.of(request));
         return answer(seen, Status.of(seen));
     }
 
-    private CompletionStage<HttpResponse> whatIf(String name, HttpRequest request) {
+    private HttpResponse whatIf(String name, HttpRequest request) {
         Query.of(request);
         var seen = ClusterObserver.by(reader);
         var node =
@@ -105,9 +105,8 @@ final class OverviewResource implements Resource {
         return WhatIf.dies(node, seen, Instant.now());
     }
 
-    private static CompletionStage<HttpResponse> answer(ObservedCluster seen, Object value) {
-        return CompletableFuture.completedFuture(
-                Answers.json(200, value, Answers.current(seen.isCurrent())));
+    private static HttpResponse answer(ObservedCluster seen, Object value) {
+        return Answers.json(200, value, Answers.current(seen.isCurrent()));
     }
 
     private OverviewView draw(

@@ -23,12 +23,12 @@ record TaskResource(ApiContext api) implements Resource {
         routes.onNamed("cancelTask", this::cancel);
     }
 
-    private CompletionStage<HttpResponse> list(HttpRequest request) {
+    private HttpResponse list(HttpRequest request) {
         Query.of(request);
         return api.show(visible(Caller.of(request)));
     }
 
-    private CompletionStage<HttpResponse> cancel(String id, HttpRequest request) {
+    private HttpResponse cancel(String id, HttpRequest request) {
         Query.of(request);
         var task =
                 visible(Caller.of(request)).stream()
@@ -43,7 +43,7 @@ record TaskResource(ApiContext api) implements Resource {
                                                 .formatted(Query.shown(id)),
                                         "List tasks: belay tasks, or GET /api/v1/tasks."));
         api.tasks().cancel(task.id());
-        return CompletableFuture.completedFuture(Answers.json(202, task));
+        return Answers.json(202, task);
     }
 
     private List<Tasks.Task> visible(Caller caller) {

@@ -22,14 +22,14 @@ record VersionResource(ApiContext api, Upgrade upgrade, Supplier<Optional<String
         routes.on("finishUpdate", this::finish);
     }
 
-    private CompletionStage<HttpResponse> show(HttpRequest request) {
+    private HttpResponse show(HttpRequest request) {
         Query.of(request);
         return api.show(VersionView.of(upgrade.versions(), clusterId.get()));
     }
 
-    private CompletionStage<HttpResponse> finish(HttpRequest request) {
+    private HttpResponse finish(HttpRequest request) {
         Query.of(request);
-        return api.carrier()
+        var versions = api.carrier()
                 .carry(
                         new Carrier.Wish(
                                 "finish update",
@@ -38,8 +38,7 @@ record VersionResource(ApiContext api, Upgrade upgrade, Supplier<Optional<String
                                 true),
                         upgrade.finish(),
                         Carrier.conflict(
-                                "Update and start these nodes first. GET /api/v1/cluster/version lists each node's version."))
-                .thenApply(
-                        versions -> Answers.json(200, VersionView.of(versions, clusterId.get())));
+                                "Update and start these nodes first. GET /api/v1/cluster/version lists each node's version."));
+return Answers.json(200, VersionView.of(versions, clusterId.get()));
     }
 }

@@ -1,5 +1,6 @@
 package dev.belay.feature.upgrade;
 
+import dev.belay.http.Handlers;
 import dev.belay.cluster.Build;
 import dev.belay.cluster.ClusterVersion;
 import dev.belay.cluster.NodeVersions;
@@ -77,7 +78,7 @@ final class VersionUpgrader implements Upgrade {
         if (rise.isDue(now(), patienceNow()) && journal.isLeader()) {
             int target = VersionRise.target(builds.values());
             LOG.info("all nodes support cluster version {}; upgrading", target);
-            raise(target);
+            var _ = Handlers.start(() -> raise(target));
         }
     }
 
@@ -86,23 +87,17 @@ final class VersionUpgrader implements Upgrade {
     }
 
     /** All nodes remember it first: one that goes back from here on would not start. */
-    private CompletionStage<Void> raise(int to) {
-        return CompletableFuture.runAsync(() -> rememberEverywhere(to), Thread::startVirtualThread)
-                .thenCompose(_ -> raiseStepByStep(to))
-                .whenComplete((_, failure) -> {
-                    if (failure != null) {
-                        LOG.warn(
-                                "upgrade to cluster version {} failed: {}", to, failure.toString());
-                    }
-                });
-    }
-
-    /** The journal takes one step at a time. */
-    private CompletionStage<Void> raiseStepByStep(int to) {
-        return to > journal.version() + 1
-                ? raiseStepByStep(to - 1).thenCompose(_ -> journal.raise(to))
-                : journal.raise(to);
-    }
+    private Reply<Versions> raise(int to) {
+try {
+Handlers.await(Handlers.offload("remember-version", () -> rememberEverywhere(to)));
+// The journal takes one step at a time.
+for (int next = Math.min(to, journal.version() + 1); next <= to; next++) { Handlers.await(journal.raise(next)); }
+return new Reply.Done<>(versions());
+} catch (RuntimeException e) {
+LOG.warn("upgrade to cluster version {} failed: {}", to, e.toString());
+return Reply.conflict(String.valueOf(Failures.unwrap(e).getMessage()));
+}
+}
 
     private void rememberEverywhere(int version) {
         remember.accept(version);
@@ -123,12 +118,7 @@ final class VersionUpgrader implements Upgrade {
         var builds = nodes.builds();
         var lacking = VersionRise.lacking(version, nodes.names(), builds);
         return lacking.isEmpty()
-                ? raise(VersionRise.target(builds.values()))
-                        .<Reply<Versions>>thenApply(_ -> new Reply.Done<>(versions()))
-                        .exceptionally(failure ->
-                                Reply.conflict(
-                                        String.valueOf(Failures.unwrap(failure).getMessage())))
-                : CompletableFuture.completedFuture(
+                ? Handlers.start(() -> raise(VersionRise.target(builds.values()))) : CompletableFuture.completedFuture(
                         Reply.conflict(NodeVersions.behind(lacking, builds)));
     }
 

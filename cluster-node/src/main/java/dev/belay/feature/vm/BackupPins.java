@@ -28,33 +28,31 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, Carrier 
     }
 
     /** Takes or renews a pin. Does nothing until the cluster version has pins. */
-    public CompletionStage<Void> pin(String id, String folder) {
-        return request(new BackupLocks.LockBackup(id, folder, false));
+    public void pin(String id, String folder) {
+        request(new BackupLocks.LockBackup(id, folder, false));
     }
 
     /** Never fails, because a pin that stays behind expires. */
-    public CompletionStage<Void> unpin(String id) {
-        return request(new BackupLocks.UnlockBackup(id)).exceptionally(_ -> null);
-    }
+    public void unpin(String id) {
+try { request(new BackupLocks.UnlockBackup(id)); } catch (ProblemException _) {
+// Left to expire.
+}
+}
 
-    private CompletionStage<Void> request(BackupLocks.Input input) {
+    private void request(BackupLocks.Input input) {
         if (reader.version() < BackupLocks.SINCE) {
-            return CompletableFuture.allOf();
+            return;
         }
-        return carrier.within(entities.request(Singletons.BACKUP_LOCKS, input, Optional.empty()))
-                .exceptionally(failure -> {
-                    throw new ProblemException(Faults.notAnswering(failure));
-                })
-                .thenAccept(reply ->
-                        Carrier.done(
+        var reply = carrier.answered(entities.request(Singletons.BACKUP_LOCKS, input, Optional.empty()));
+Carrier.done(
                                 reply,
                                 Carrier.conflict(
                                         VmResource.UNCHANGED,
-                                        "Try again, or choose another backup.")));
+                                        "Try again, or choose another backup."));
     }
 
     /** Pins the backups that these VMs start from, while {@code commit} checks and stores them. */
-    <T> CompletionStage<T> around(List<VmSpec> specs, Supplier<CompletionStage<T>> commit) {
+    <T> T around(List<VmSpec> specs, Supplier<T> commit) {
         var work = commit;
         for (var folder :
                 specs.stream()
@@ -67,34 +65,30 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, Carrier 
         return work.get();
     }
 
-    private <T> CompletionStage<T> around(String folder, Supplier<CompletionStage<T>> commit) {
+    private <T> T around(String folder, Supplier<T> commit) {
         var id = UUID.randomUUID().toString();
-        var result = pin(id, folder).thenCompose(_ -> commit.get());
-        // A request with an unknown outcome may still be committed, so its pin is left to expire.
-        return result.handle((_, failure) -> failure != null && VmCreation.isUnknown(failure))
-                .thenCompose(unknown -> unknown ? result : unpin(id).thenCompose(_ -> result));
+        boolean isUnknown = false;
+try { pin(id, folder); return commit.get(); } catch (RuntimeException | Error e) { isUnknown = VmCreation.isUnknown(e); throw e; } finally {
+// A request with an unknown outcome may still be committed, so its pin is left to expire.
+if (!isUnknown) { unpin(id); } }
     }
 
     /** Pins a backup before an operation starts, and until its progress stream ends. */
-    public CompletionStage<Source<Progress, ?>> during(
-            String folder, Supplier<CompletionStage<Source<Progress, ?>>> start) {
+    public Source<Progress, ?> during(
+            String folder, Supplier<Source<Progress, ?>> start) {
         var id = UUID.randomUUID().toString();
-        return pin(id, folder)
-                .thenCompose(_ -> start.get())
-                .exceptionallyCompose(failure ->
-                        unpin(id).thenCompose(_ -> CompletableFuture.failedFuture(failure)))
-                .thenApply(lines -> lines.watchTermination((_, end) -> hold(id, folder, end)));
+        try { pin(id, folder); return start.get().watchTermination((_, end) -> hold(id, folder, end)); } catch (RuntimeException e) { unpin(id); throw e; }
     }
 
-    private CompletionStage<Void> hold(String id, String folder, CompletionStage<?> end) {
+    private CompletionStage<?> hold(String id, String folder, CompletionStage<?> end) {
         var renewal =
                 new PeriodicTask(
                         "backup-pin",
                         "renew the pin of " + folder,
                         BackupLocks.RENEWAL,
                         () -> BackupLocks.RENEWAL,
-                        () -> Waiting.reply(pin(id, folder)));
+                        () -> pin(id, folder));
         renewal.start();
-        return end.handle((_, _) -> id).thenRun(renewal::close).thenCompose(_ -> unpin(id));
+        return end.whenCompleteAsync((_, _) -> { renewal.close(); unpin(id); }, Thread::startVirtualThread);
     }
 }

@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import dev.belay.http.Handlers;
 import dev.belay.decision.vm.fit.Candidates;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
@@ -22,7 +23,7 @@ record DiskPreflight(VmCreation creation) {
     private static final int SINCE = 3;
 
     /** Fails while a backup runs: it would be aborted, or might prune what the request needs. */
-    CompletionStage<Map<ServerName, ServerDesk.StorageTold>> idle(VmName vm) {
+    Map<ServerName, ServerDesk.StorageTold> idle(VmName vm) {
         creation.reader()
                 .versionRefusal(SINCE)
                 .ifPresent(why -> {
@@ -36,10 +37,9 @@ record DiskPreflight(VmCreation creation) {
                         .flatMap(one -> one.legs().stream())
                         .filter(creation.queries().servers().reachable()::contains)
                         .toList();
-        return creation.queries()
-                .storage(vm)
-                .thenApply(answers -> {
-                    for (var server : mustAnswer) {
+        var answers = creation.queries()
+                .storage(vm);
+for (var server : mustAnswer) {
                         if (!answers.containsKey(server)) {
                             throw conflict(
                                     "Server %s is not responding, and may be backing up '%s'"
@@ -53,16 +53,14 @@ record DiskPreflight(VmCreation creation) {
                                 "Try again when it has finished: belay tasks");
                     }
                     return answers;
-                });
     }
 
     /** Each server with an up-to-date copy has to be able to hold the larger disks. */
-    CompletionStage<Void> growth(Vm vm, VmSpec needed) {
-        return idle(needed.name())
-                .thenAcceptBoth(
-                        creation.answered(creation.queries().check(needed)),
-                        (_, answers) -> {
-                            for (var server : vm.legs()) {
+    void growth(Vm vm, VmSpec needed) {
+        var checks = Handlers.start(() -> creation.queries().check(needed));
+idle(needed.name());
+var answers = Handlers.await(checks);
+for (var server : vm.legs()) {
                                 var problems =
                                         Optional.ofNullable(answers.get(server))
                                                 .map(Fitness::problems)
@@ -74,16 +72,14 @@ record DiskPreflight(VmCreation creation) {
                                             "Fix that, or choose a smaller size.");
                                 }
                             }
-                        });
     }
 
     /** The restored disks have to fit next to the old ones, and a running VM has to start again. */
-    CompletionStage<Void> revert(VmState.Present vm, VmSpec reverted, long restoredBytes) {
-        return idle(reverted.name())
-                .thenAcceptBoth(
-                        creation.answered(creation.queries().check(reverted)),
-                        (storage, answers) -> {
-                            storage.forEach((server, told) -> {
+    void revert(VmState.Present vm, VmSpec reverted, long restoredBytes) {
+        var checks = Handlers.start(() -> creation.queries().check(reverted));
+var storage = idle(reverted.name());
+var answers = Handlers.await(checks);
+storage.forEach((server, told) -> {
                                 if (vm.vm().legs().contains(server)
                                         && told.freeBytes()
                                                 .filter(free -> free < restoredBytes)
@@ -111,7 +107,6 @@ record DiskPreflight(VmCreation creation) {
                                     "The reverted VM could not start. "
                                             + String.join(" ", obstacles),
                                     "Fix that on a server that has the snapshot or backup.");
-                        });
     }
 
     private static ProblemException conflict(String cause, String remedy) {

@@ -1,5 +1,7 @@
 package dev.belay.feature.vm;
 
+import dev.belay.http.Handlers;
+import java.util.stream.Collectors;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.Past;
@@ -42,28 +44,27 @@ public record DiskResource(ApiContext api) implements Resource {
         routes.on("removeDisk", this::remove);
     }
 
-    private CompletionStage<HttpResponse> list(HttpRequest request) {
+    private HttpResponse list(HttpRequest request) {
         Query.of(request);
         var caller = Caller.of(request);
-        return files().thenCompose(files ->
-                states(files)
-                        .thenApply(states ->
-                                Answers.json(
+        var files = files();
+var states = states(files);
+return Answers.json(
                                         200,
                                         new Listed(
                                                 views(files, states).stream()
                                                         .filter(file -> caller.mayAskFor(file.vm()))
                                                         .toList(),
-                                                silent(files)))));
+                                                silent(files)));
     }
 
     /** Removes one file, which the request names as the list does. */
-    CompletionStage<HttpResponse> remove(HttpRequest request) {
+    HttpResponse remove(HttpRequest request) {
         var query = Query.of(request, "server", "path");
         var server = required(query, "server");
         var path = required(query, "path");
-        return files().thenCompose(files -> {
-            var file =
+        var files = files();
+var file =
                     files.entrySet().stream()
                             .filter(entry -> entry.getKey().value().equals(server))
                             .flatMap(entry -> entry.getValue().stream())
@@ -71,29 +72,23 @@ public record DiskResource(ApiContext api) implements Resource {
                             .findFirst()
                             .orElseThrow(() -> unknown(server, path));
             return remove(new ServerName(server), file);
-        });
     }
 
-    private CompletionStage<HttpResponse> remove(ServerName server, DiskFile file) {
-        return state(file.vm())
-                .thenCompose(state -> {
-                    var view = view(server, file, state);
+    private HttpResponse remove(ServerName server, DiskFile file) {
+        var state = state(show(file.vm()));
+var view = view(server, file, state);
                     if (!view.free()) {
                         throw refusal(view.explanation());
                     }
-                    return api.carrier()
-                            .within(new VmQueries(api).remove(server, file))
-                            .thenApply(refused -> {
-                                refused.ifPresent(why -> {
+                    var refused = new VmQueries(api).remove(server, file);
+refused.ifPresent(why -> {
                                     throw refusal(why);
                                 });
                                 return Answers.json(200, view);
-                            });
-                });
     }
 
-    private CompletionStage<Map<ServerName, List<DiskFile>>> files() {
-        return api.carrier().within(new VmQueries(api).diskFiles());
+    private Map<ServerName, List<DiskFile>> files() {
+        return new VmQueries(api).diskFiles();
     }
 
     private DiskFileView view(ServerName server, DiskFile file, Optional<VmState> state) {
@@ -138,33 +133,27 @@ public record DiskResource(ApiContext api) implements Resource {
                 .toList();
     }
 
-    private CompletionStage<Map<VmName, Optional<VmState>>> states(
+    private Map<VmName, Optional<VmState>> states(
             Map<ServerName, List<DiskFile>> files) {
-        var asked = new HashMap<VmName, CompletableFuture<Optional<VmState>>>();
-        files.values().stream()
-                .flatMap(List::stream)
-                .map(DiskFile::vm)
-                .distinct()
-                .forEach(vm -> asked.put(vm, state(vm).toCompletableFuture()));
-        return CompletableFuture.allOf(asked.values().toArray(CompletableFuture[]::new))
-                .thenApply(_ -> {
-                    var states = new HashMap<VmName, Optional<VmState>>();
-                    asked.forEach((vm, state) -> states.put(vm, state.join()));
-                    return states;
-                });
-    }
+var asked = new HashMap<VmName, CompletionStage<EntityRequests.Shown>>();
+files.values().stream().flatMap(List::stream).map(DiskFile::vm).distinct().forEach(vm -> asked.put(vm, show(vm)));
+var states = new HashMap<VmName, Optional<VmState>>();
+asked.forEach((vm, answer) -> states.put(vm, state(answer)));
+return states;
+}
+
+private CompletionStage<EntityRequests.Shown> show(VmName vm) {
+return Handlers.withTimeout(api.entities().show(vm), api.limits().patience());
+}
 
     /**
      * The state of a VM, only if its entity told it: whoever knows less could give away what the VM
      * needs.
      */
-    private CompletionStage<Optional<VmState>> state(VmName vm) {
-        return api.carrier()
-                .within(api.entities().show(vm))
-                .thenApply(shown -> Optional.of(shown).filter(EntityRequests.Shown::current))
-                .exceptionally(_ -> Optional.empty())
-                .thenApply(shown -> shown.map(EntityRequests.Shown::state));
-    }
+    private Optional<VmState> state(CompletionStage<EntityRequests.Shown> answer) {
+try { var shown = Handlers.await(answer);
+return shown.current() ? Optional.of(shown.state()) : Optional.empty(); } catch (RuntimeException _) { return Optional.empty(); }
+}
 
     private static String required(Query query, String name) {
         return query.text(name)

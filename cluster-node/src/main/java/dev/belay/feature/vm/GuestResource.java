@@ -41,43 +41,40 @@ record GuestResource(ApiContext api) implements Resource {
         routes.onNamed("showAddresses", this::addresses);
     }
 
-    private CompletionStage<HttpResponse> screen(String vm, HttpRequest request) {
+    private HttpResponse screen(String vm, HttpRequest request) {
         return talk(vm, GuestDoor.SCREEN, request);
     }
 
-    private CompletionStage<HttpResponse> console(String vm, HttpRequest request) {
+    private HttpResponse console(String vm, HttpRequest request) {
         return talk(vm, GuestDoor.CONSOLE, request);
     }
 
-    private CompletionStage<HttpResponse> screenshot(String vm, HttpRequest request) {
+    private HttpResponse screenshot(String vm, HttpRequest request) {
         Query.of(request);
-        return open(vm, GuestDoor.PICTURE)
-                .thenApply(guest ->
-                        HttpResponse.create()
+        var guest = open(vm, GuestDoor.PICTURE);
+return HttpResponse.create()
                                 .addHeader(RawHeader.create("Cache-Control", "no-store"))
                                 .withEntity(
                                         HttpEntities.createChunked(
                                                 MediaTypes.IMAGE_PNG.toContentType(),
-                                                guest.listening())));
+                                                guest.listening()));
     }
 
-    private CompletionStage<HttpResponse> addresses(String vm, HttpRequest request) {
+    private HttpResponse addresses(String vm, HttpRequest request) {
         Query.of(request);
-        return open(vm, GuestDoor.ADDRESSES)
-                .thenApply(guest ->
-                        HttpResponse.create()
+        var guest = open(vm, GuestDoor.ADDRESSES);
+return HttpResponse.create()
                                 .withEntity(
                                         HttpEntities.createChunked(
-                                                ContentTypes.APPLICATION_JSON, guest.listening())));
+                                                ContentTypes.APPLICATION_JSON, guest.listening()));
     }
 
-    private CompletionStage<HttpResponse> talk(String vm, GuestDoor door, HttpRequest request) {
+    private HttpResponse talk(String vm, GuestDoor door, HttpRequest request) {
         Query.of(request);
         var upgrade = request.getAttribute(AttributeKeys.webSocketUpgrade);
-        return open(vm, door)
-                .thenApply(guest ->
-                        upgrade.map(wanted -> answer(wanted, guest, request))
-                                .orElseThrow(() -> noWebSocket(door)));
+        var guest = open(vm, door);
+return upgrade.map(wanted -> answer(wanted, guest, request))
+                                .orElseThrow(() -> noWebSocket(door));
     }
 
     private static HttpResponse answer(
@@ -109,17 +106,15 @@ record GuestResource(ApiContext api) implements Resource {
                         .mapMaterializedValue(_ -> NotUsed.getInstance());
     }
 
-    private CompletionStage<GuestStreams> open(String name, GuestDoor door) {
+    private GuestStreams open(String name, GuestDoor door) {
         var vm = VmResource.name(name);
-        return VmResource.finder(api)
-                .apply(vm)
-                .thenCompose(there -> api.carrier().within(new VmQueries(api).open(there, door)))
-                .thenApply(opened ->
-                        Carrier.done(
+        var there = VmResource.find(api, vm);
+var opened = api.carrier().within(new VmQueries(api).open(there, door));
+return Carrier.done(
                                 opened,
                                 Carrier.conflict(
                                         "Check the VM's status: belay vm show %s, or GET /api/v1/vms/%s."
-                                                .formatted(vm, vm))));
+                                                .formatted(vm, vm)));
     }
 
     private static ProblemException noWebSocket(GuestDoor door) {

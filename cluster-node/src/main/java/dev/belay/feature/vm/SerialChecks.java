@@ -20,32 +20,17 @@ final class SerialChecks {
 
     private SerialChecks() {}
 
-    static <A, B> CompletionStage<List<B>> all(
-            List<A> items, Function<A, CompletionStage<B>> check) {
-        CompletionStage<List<B>> results = CompletableFuture.completedFuture(List.of());
-        for (var item : items) {
-            results =
-                    results.thenCompose(before ->
-                            retrying(() -> check.apply(item), MAX_ATTEMPTS)
-                                    .thenApply(next ->
-                                            Stream.concat(before.stream(), Stream.of(next))
-                                                    .toList()));
-        }
-        return results;
-    }
+    static <A, B> List<B> all(
+            List<A> items, Function<A, B> check) {
+return items.stream().map(item -> retrying(() -> check.apply(item))).toList();
+}
 
-    private static <B> CompletionStage<B> retrying(
-            Supplier<CompletionStage<B>> check, int attempts) {
-        return check.get()
-                .exceptionallyCompose(failure ->
-                        attempts > 1 && isLate(failure)
-                                ? retrying(check, attempts - 1)
-                                : CompletableFuture.failedFuture(failure));
-    }
+    private static <B> B retrying(
+            Supplier<B> check) {
+for (int attempt = 1; ; attempt++) { try { return check.get(); } catch (ProblemException e) { if (attempt == MAX_ATTEMPTS || !isLate(e.problem())) { throw e; } } }
+}
 
-    private static boolean isLate(Throwable failure) {
-        return Failures.unwrap(failure) instanceof ProblemException e
-                && (e.problem().code() == Problem.Code.NOT_ANSWERING
-                        || e.problem().detail().contains(VmQueries.SILENT.problems().getFirst()));
-    }
+    private static boolean isLate(Problem problem) {
+return problem.code() == Problem.Code.NOT_ANSWERING || problem.detail().contains(VmQueries.SILENT.problems().getFirst());
+}
 }

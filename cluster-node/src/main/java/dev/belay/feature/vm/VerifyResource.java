@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import dev.belay.http.Handlers;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.vm.fit.DiskHolds;
 import dev.belay.decision.vm.state.Rights;
@@ -35,47 +36,38 @@ record VerifyResource(ApiContext api) implements Resource {
         routes.onNamed("verifyVm", this::verify);
     }
 
-    private CompletionStage<HttpResponse> verify(String name, HttpRequest request) {
+    private HttpResponse verify(String name, HttpRequest request) {
         boolean repair = Query.of(request, "repair").flag("repair", true);
         var vm = VmResource.name(name);
-        return VmResource.finder(api)
-                .apply(vm)
-                .thenCompose(state -> begin(state, repair))
-                .thenApply(begun ->
-                        Carrier.done(
+        var state = VmResource.find(api, vm);
+var begun = begin(state, repair);
+var lines = Carrier.done(
                                 begun,
                                 Carrier.conflict(
-                                        "Check the VM's status: belay vm show %s.".formatted(vm))))
-                .thenApply(lines ->
-                        Answers.progress(
+                                        "Check the VM's status: belay vm show %s.".formatted(vm)));
+return Answers.progress(
                                 api.tasks()
                                         .track(
                                                 "verifyVm",
                                                 "Verify " + vm,
                                                 Optional.of(vm),
-                                                lines)));
+                                                lines));
     }
 
-    private CompletionStage<Reply<Source<Progress, ?>>> begin(VmState.Present vm, boolean repair) {
+    private Reply<Source<Progress, ?>> begin(VmState.Present vm, boolean repair) {
         var refusal =
                 api.reader()
                         .versionRefusal(SINCE)
                         .or(() -> DiskHolds.refusal(vm, api.reader().view()))
                         .or(() -> refusal(vm));
         if (refusal.isPresent()) {
-            return CompletableFuture.completedFuture(Reply.conflict(refusal.get()));
+            return Reply.conflict(refusal.get());
         }
         var primary = Rights.right(vm).orElseThrow();
-        var hold = new DiskHold(api.reader(), api.entities());
-        return open(Rights.secondary(vm).orElseThrow(), repair)
-                .thenCompose(prepared ->
-                        prepared instanceof Reply.Done<Source<Progress, ?>>(var peer)
-                                ? open(primary, repair)
-                                        .thenCompose(begun ->
-                                                hold.after(
-                                                        begun, DiskJob.Kind.VERIFICATION, primary))
-                                        .thenApply(begun -> joined(peer, begun))
-                                : CompletableFuture.completedFuture(prepared));
+        var prepared = open(Rights.secondary(vm).orElseThrow(), repair);
+if (!(prepared instanceof Reply.Done<Source<Progress, ?>>(var peer))) { return prepared; }
+var hold = new DiskHold(api.reader(), api.entities());
+return joined(peer, hold.after(open(primary, repair), DiskJob.Kind.VERIFICATION, primary));
     }
 
     /** The peer's stream is empty, but stays open until somebody reads it. */
@@ -84,29 +76,25 @@ record VerifyResource(ApiContext api) implements Resource {
         return begun.map(lines -> lines.merge(peer));
     }
 
-    private CompletionStage<Reply<Source<Progress, ?>>> open(RunRight replica, boolean repair) {
+    private Reply<Source<Progress, ?>> open(RunRight replica, boolean repair) {
         var opened =
                 api.servers()
                         .open(
                                 replica.server(),
                                 replyTo -> new ServerDesk.VerifyDisks(replica, repair, replyTo));
-        return namingTheServer(replica, api.carrier().within(opened))
-                .thenApply(reply -> reply.map(ProgressLines::decode));
+        var reply = namingTheServer(replica, Handlers.withTimeout(opened, api.limits().patience()));
+return reply.map(ProgressLines::decode);
     }
 
     /** The usual message for a timeout would point to the quorum. */
-    static <T> CompletionStage<T> namingTheServer(RunRight replica, CompletionStage<T> answer) {
+    static <T> T namingTheServer(RunRight replica, CompletionStage<T> answer) {
         var silent =
                 new Problem(
                         Problem.Code.NOT_ANSWERING,
                         "Server %s, which has a copy of the disks of VM '%s', did not respond."
                                 .formatted(replica.server(), replica.vm()),
                         "Check it with 'belay server list', and try again when the VM is protected.");
-        return answer.exceptionallyCompose(thrown ->
-                CompletableFuture.failedFuture(
-                        Failures.unwrap(thrown) instanceof TimeoutException
-                                ? new ProblemException(silent)
-                                : thrown));
+        try { return Handlers.await(answer); } catch (RuntimeException e) { throw Failures.unwrap(e) instanceof TimeoutException ? new ProblemException(silent) : e; }
     }
 
     private static Optional<String> refusal(VmState.Present state) {

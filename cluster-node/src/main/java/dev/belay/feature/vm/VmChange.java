@@ -89,67 +89,47 @@ record VmChange(VmCreation creation) {
         return wish;
     }
 
-    CompletionStage<HttpResponse> of(Present vm, VmSpec requested) {
+    HttpResponse of(Present vm, VmSpec requested) {
         return creation.pins()
                 .around(
                         List.of(withoutSpentImages(vm.vm(), requested)),
                         () -> change(vm, requested));
     }
 
-    private CompletionStage<HttpResponse> change(Present vm, VmSpec requested) {
+    private HttpResponse change(Present vm, VmSpec requested) {
         var now = vm.vm().spec();
         var wish = new NewHardware(creation.reader()).forChange(requested, now);
         if (!wish.after().equals(now.after())) {
             creation.refuseCircularOrder(wish, List.of());
         }
-        var warnings = DeviceIdentity.warnings(requested, wish, now);
-        return examined(vm.vm(), wish)
-                .thenApply(make ->
-                        new VmCreation.Make(
-                                make.spec(),
-                                Stream.concat(warnings.stream(), make.warnings().stream())
-                                        .toList()))
-                .thenCompose(make -> withMedia(vm, make))
-                .thenCompose(make -> withGrowth(vm, make))
-                .thenApply(make -> ReplacedDisks.withReattachWarnings(vm.vm(), make))
-                .thenCompose(make ->
-                        creation.requests()
+        var warnings = new ArrayList<>(DeviceIdentity.warnings(requested, wish, now));
+        var examined = examined(vm.vm(), wish);
+requireMedia(vm, examined.spec());
+if (Rights.right(vm).isPresent() && DiskGrowth.grows(now, examined.spec())) { new DiskPreflight(creation).growth(vm.vm(), withoutSpentImages(vm.vm(), examined.spec())); }
+warnings.addAll(examined.warnings());
+var make = ReplacedDisks.withReattachWarnings(vm.vm(), new VmCreation.Make(examined.spec(), warnings));
+var state = creation.requests()
                                 .carry(
                                         now.name(),
-                                        new VmInput.Change(make.spec(), Optional.of(now)))
-                                .thenApply(state ->
-                                        Answers.json(
+                                        new VmInput.Change(make.spec(), Optional.of(now)));
+return Answers.json(
                                                 202,
                                                 VmView.of(
                                                                 now.name(),
                                                                 state,
                                                                 creation.reader().view())
-                                                        .withWarnings(make.warnings()))));
-    }
-
-    private CompletionStage<VmCreation.Make> withGrowth(Present vm, VmCreation.Make make) {
-        return Rights.right(vm).isPresent() && DiskGrowth.grows(vm.vm().spec(), make.spec())
-                ? new DiskPreflight(creation)
-                        .growth(vm.vm(), withoutSpentImages(vm.vm(), make.spec()))
-                        .thenApply(_ -> make)
-                : CompletableFuture.completedFuture(make);
+                                                        .withWarnings(make.warnings()));
     }
 
     /** A medium is put in at once, so the server that runs the VM has to have it. */
-    private CompletionStage<VmCreation.Make> withMedia(Present vm, VmCreation.Make make) {
+    private void requireMedia(Present vm, VmSpec spec) {
         var media =
-                make.spec().cdroms().stream()
+                spec.cdroms().stream()
                         .filter(drive -> !vm.vm().spec().cdroms().contains(drive))
                         .flatMap(drive -> drive.image().stream())
                         .toList();
         var server = Rights.right(vm).map(RunRight::server);
-        return media.isEmpty() || server.isEmpty()
-                ? CompletableFuture.completedFuture(make)
-                : creation.answered(creation.queries().check(make.spec()))
-                        .thenApply(answers -> {
-                            refuseMissing(server.get(), media, answers.get(server.get()));
-                            return make;
-                        });
+        if (!media.isEmpty() && server.isPresent()) { refuseMissing(server.get(), media, creation.queries().check(spec).get(server.get())); }
     }
 
     private static void refuseMissing(
@@ -187,7 +167,7 @@ record VmChange(VmCreation creation) {
      * Examines the new specification, unless only such things change as no server has to be able to
      * do. So a VM that nobody could create any more can still change those.
      */
-    private CompletionStage<VmCreation.Make> examined(Vm vm, VmSpec wish) {
+    private VmCreation.Make examined(Vm vm, VmSpec wish) {
         var now = vm.spec();
         boolean asBefore =
                 emptied(now, wish)
@@ -195,12 +175,10 @@ record VmChange(VmCreation creation) {
                                 wish.withUnseenOf(now)
                                         .withLatencyBudgetMillis(now.latencyBudgetMillis())
                                         .withShutdown(now.shutdown()));
-        return asBefore
-                ? CompletableFuture.completedFuture(
-                        new VmCreation.Make(wish, creation.unknownPredecessors(wish, List.of())))
-                : creation.examine(wish, withoutSpentImages(vm, wish), List.of())
-                        .thenCompose(
-                                make -> creation.keepingSizes(make.spec()).thenApply(_ -> make));
+        if (asBefore) { return new VmCreation.Make(wish, creation.unknownPredecessors(wish, List.of())); }
+var make = creation.examine(wish, withoutSpentImages(vm, wish), List.of());
+creation.keepingSizes(make.spec());
+return make;
     }
 
     /**

@@ -1,5 +1,7 @@
 package dev.belay.feature.vm;
 
+import dev.belay.http.Handlers;
+import java.util.stream.IntStream;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.decision.VmInput;
@@ -66,7 +68,7 @@ record VmCreation(
 
     /** Carries a wish to a VM's entity. */
     interface Requests {
-        CompletionStage<VmState> carry(VmName vm, VmInput.Request request);
+        VmState carry(VmName vm, VmInput.Request request);
     }
 
     /** What will be done for one specification. */
@@ -77,7 +79,7 @@ record VmCreation(
     /** The VM is there already, as described. */
     record Keep(Present vm) implements Plan {}
 
-    CompletionStage<HttpResponse> create(HttpRequest request) {
+    HttpResponse create(HttpRequest request) {
         var query = Query.of(request, "start", "ifMissing", "dryRun", OldDisks.DISKS, OldDisks.OF);
         var disks = OldDisks.of(query);
         boolean start = query.flag("start", true);
@@ -97,14 +99,13 @@ record VmCreation(
                     .noneMatch(node -> node.role().equals("server") && node.reachable())) {
                 throw new ProblemException(Faults.notAnswering(new TimeoutException()));
             }
-            return all(
-                            specs.all(),
+            Handlers.map(specs.all(),
                             spec ->
                                     naming(
                                             spec,
                                             specs,
-                                            () -> examine(withUsualHardware(spec), specs.all())))
-                    .thenApply(_ -> HttpResponse.create().withStatus(204));
+                                            () -> examine(withUsualHardware(spec), specs.all())));
+return HttpResponse.create().withStatus(204);
         }
         return pins().around(specs.all(), () -> create(specs, disks, start, ifMissing));
     }
@@ -113,12 +114,8 @@ record VmCreation(
         return new BackupPins(reader, entities, carrier);
     }
 
-    private CompletionStage<HttpResponse> create(
+    private HttpResponse create(
             SpecBody.Specs specs, OldDisks disks, boolean start, boolean ifMissing) {
-        var plans =
-                all(
-                        specs.all(),
-                        spec -> naming(spec, specs, () -> plan(spec, specs.all(), ifMissing)));
         if (specs.several() && disks.from().isPresent()) {
             throw new ProblemException(
                     Code.INVALID_PARAMETER,
@@ -126,23 +123,23 @@ record VmCreation(
                             .formatted(disks.from().get(), specs.all().size()),
                     "Create that VM in a separate request.");
         }
-        return plans.thenCompose(all ->
-                specs.several()
-                        ? makeAll(all, start, disks).thenApply(made -> Answers.json(201, made))
-                        : makeOne(specs.all().getFirst(), all.getFirst(), start, ifMissing, disks));
+var plans = Handlers.map(specs.all(),
+                        spec -> naming(spec, specs, () -> plan(spec, specs.all(), ifMissing)));
+return specs.several() ? Answers.json(201, makeAll(plans, start, disks)) : makeOne(specs.all().getFirst(), plans.getFirst(), start, ifMissing, disks);
     }
 
     /** Checks VMs that another feature describes. */
-    CompletionStage<List<Plan>> planAll(List<VmSpec> wished) {
+    List<Plan> planAll(List<VmSpec> wished) {
         refuseTooMany(wished);
         var specs = new SpecBody.Specs(wished, wished.size() > 1);
         return SerialChecks.all(
                 wished, spec -> naming(spec, specs, () -> plan(spec, wished, false)));
     }
 
-    CompletionStage<List<VmView>> createStopped(List<VmSpec> wished) {
+    List<VmView> createStopped(List<VmSpec> wished) {
         var none = OldDisks.of(new Query(Map.of()));
-        return planAll(wished).thenCompose(plans -> makeAll(plans, false, none));
+        var plans = planAll(wished);
+return makeAll(plans, false, none);
     }
 
     private SpecBody.Specs withImages(SpecBody.Specs wished) {
@@ -176,35 +173,16 @@ record VmCreation(
     }
 
     /** In a request for several VMs, puts the VM's name before the problem. */
-    private static <T> CompletionStage<T> naming(
-            VmSpec spec, SpecBody.Specs specs, Supplier<CompletionStage<T>> work) {
-        CompletionStage<T> done;
-        try {
-            done = work.get();
-        } catch (ProblemException e) {
-            done = CompletableFuture.failedFuture(e);
-        }
-        return specs.several()
-                ? done.exceptionallyCompose(thrown ->
-                        CompletableFuture.failedFuture(
-                                Failures.unwrap(thrown) instanceof ProblemException e
-                                        ? new ProblemException(
-                                                e.problem()
-                                                        .with(
-                                                                "VM '%s': ".formatted(spec.name()),
-                                                                ""))
-                                        : thrown))
-                : done;
-    }
+    private static <T> T naming(
+            VmSpec spec, SpecBody.Specs specs, Supplier<T> work) {
+try { return work.get(); } catch (ProblemException e) { throw specs.several() ? new ProblemException(e.problem().with("VM '%s': ".formatted(spec.name()), "")) : e; }
+}
 
-    private CompletionStage<Plan> plan(VmSpec spec, List<VmSpec> together, boolean ifMissing) {
-        return existing(spec)
-                .thenCompose(there ->
-                        there.isPresent()
-                                ? CompletableFuture.completedFuture(
-                                        keep(there.get(), spec, ifMissing))
-                                : examine(withUsualHardware(spec), together)
-                                        .thenApply(make -> make));
+    private Plan plan(VmSpec spec, List<VmSpec> together, boolean ifMissing) {
+        var there = existing(spec);
+return there.isPresent()
+                                ? keep(there.get(), spec, ifMissing)
+                                : examine(withUsualHardware(spec), together);
     }
 
     /** A new VM has a screen, unless its user wants none or a node is too old to know of any. */
@@ -225,9 +203,9 @@ record VmCreation(
     /**
      * The VM of this name, if there is one. Its entity is asked only if this node has heard of it.
      */
-    private CompletionStage<Optional<Present>> existing(VmSpec spec) {
+    private Optional<Present> existing(VmSpec spec) {
         return reader.vms().stream().noneMatch(vm -> vm.vm().spec().name().equals(spec.name()))
-                ? CompletableFuture.completedFuture(Optional.empty())
+                ? Optional.empty()
                 : shown(spec.name());
     }
 
@@ -235,20 +213,17 @@ record VmCreation(
      * The state of an earlier VM, only if its entity told it: whoever knows less may not know that
      * the VM exists.
      */
-    CompletionStage<VmState> earlier(VmName name) {
-        return answered(entities.show(name))
-                .thenApply(shown -> {
-                    if (!shown.current()) {
+    VmState earlier(VmName name) {
+        var shown = carrier.answered(entities.show(name));
+if (!shown.current()) {
                         throw new ProblemException(Faults.notAnswering(new TimeoutException()));
                     }
                     return shown.state();
-                });
     }
 
-    private CompletionStage<Optional<Present>> shown(VmName name) {
-        return answered(entities.show(name))
-                .thenApply(shown ->
-                        shown.state() instanceof Present vm ? Optional.of(vm) : Optional.empty());
+    private Optional<Present> shown(VmName name) {
+        var shown = carrier.answered(entities.show(name));
+return shown.state() instanceof Present vm ? Optional.of(vm) : Optional.empty();
     }
 
     private static Plan keep(Present there, VmSpec spec, boolean ifMissing) {
@@ -260,7 +235,7 @@ record VmCreation(
     }
 
     /** Throws what speaks against the VM, and settles what its specification leaves open. */
-    CompletionStage<Make> examine(VmSpec spec, List<VmSpec> together) {
+    Make examine(VmSpec spec, List<VmSpec> together) {
         return examine(spec, spec, together);
     }
 
@@ -269,15 +244,13 @@ record VmCreation(
      *
      * @param needed the same VM without the images that it no longer reads
      */
-    CompletionStage<Make> examine(VmSpec spec, VmSpec needed, List<VmSpec> together) {
+    Make examine(VmSpec spec, VmSpec needed, List<VmSpec> together) {
         refuseConflicts(spec, together);
         new NewHardware(reader).requireSupported(spec);
-        return answered(queries.check(needed))
-                .thenApply(answers -> {
-                    servers.refuseIfNoneFits(spec, answers);
+        var answers = queries.check(needed);
+servers.refuseIfNoneFits(spec, answers);
                     return new Make(
                             FileFormats.fix(spec, answers), warnings(spec, together, answers));
-                });
     }
 
     void refuseConflicts(VmSpec spec, List<VmSpec> together) {
@@ -356,99 +329,59 @@ record VmCreation(
 
     // --- One -----------------------------------------------------------------------------------
 
-    private CompletionStage<HttpResponse> makeOne(
+    private HttpResponse makeOne(
             VmSpec requested, Plan plan, boolean start, boolean ifMissing, OldDisks disks) {
-        return switch (plan) {
-            case Keep(var vm) -> CompletableFuture.completedFuture(Answers.json(200, view(vm)));
-            case Make make ->
-                    make(make, start, disks)
-                            .thenApply(view ->
-                                    Answers.json(
-                                            201,
-                                            view,
-                                            Location.create(
-                                                    Uri.create("/api/v1/vms/" + view.name()))))
-                            .exceptionallyCompose(
-                                    thrown -> madeMeanwhile(requested, thrown, ifMissing, disks));
-        };
+try {
+var view = execute(plan, start, disks);
+return plan instanceof Keep ? Answers.json(200, view) : Answers.json(201, view, Location.create(Uri.create("/api/v1/vms/" + view.name())));
+} catch (ProblemException e) {
+if (e.problem().code() != Code.NAME_TAKEN) { throw e; }
+// The name was taken meanwhile, by another client or an earlier try of this request.
+var there = shown(requested.name()).orElseThrow(() -> e);
+return Answers.json(200, execute(keep(there, requested, ifMissing), false, disks));
+}
+}
+
+private VmView execute(Plan plan, boolean start, OldDisks disks) {
+return switch (plan) { case Make make -> make(make, start, disks); case Keep(var vm) -> view(vm); };
+}
+
+    private VmView make(Make make, boolean start, OldDisks disks) {
+        var wish = request(make.spec(), start, disks);
+var state = requests.carry(make.spec().name(), wish);
+return view(make, state);
     }
 
-    /**
-     * Answers if the name was taken meanwhile: by somebody else, or by an earlier try of the same
-     * request.
-     */
-    private CompletionStage<HttpResponse> madeMeanwhile(
-            VmSpec requested, Throwable thrown, boolean ifMissing, OldDisks disks) {
-        boolean taken =
-                Failures.unwrap(thrown) instanceof ProblemException e
-                        && e.problem().code() == Code.NAME_TAKEN;
-        return taken
-                ? shown(requested.name())
-                        .thenCompose(there ->
-                                there.isPresent()
-                                        ? makeOne(
-                                                requested,
-                                                keep(there.get(), requested, ifMissing),
-                                                false,
-                                                ifMissing,
-                                                disks)
-                                        : CompletableFuture.failedFuture(thrown))
-                : CompletableFuture.failedFuture(thrown);
-    }
-
-    private CompletionStage<VmView> make(Make make, boolean start, OldDisks disks) {
-        return request(make.spec(), start, disks)
-                .thenCompose(wish -> requests.carry(make.spec().name(), wish))
-                .thenCompose(state -> view(make, state));
-    }
-
-    private CompletionStage<VmInput.Request> request(VmSpec spec, boolean start, OldDisks disks) {
+    private VmInput.Request request(VmSpec spec, boolean start, OldDisks disks) {
         if (!disks.wanted()) {
-            return CompletableFuture.completedFuture(new VmInput.Create(spec, start));
+            return new VmInput.Create(spec, start);
         }
         var whose = disks.from().orElse(spec.name());
-        return earlier(whose)
-                .thenCombine(
-                        answered(queries.diskFiles()),
-                        (state, files) -> {
-                            var left = OldDisks.left(whose, state, files);
+        var listing = Handlers.start(queries::diskFiles);
+var state = earlier(whose);
+var files = Handlers.await(listing);
+var left = OldDisks.left(whose, state, files);
                             DroppedImages.refuseSmaller(
                                     spec, whose, disks.meant(left.remains()), files);
                             return disks.create(spec, start, left);
-                        });
     }
 
     /** Fails if a disk that exists would get a smaller size in place of its image. */
-    CompletionStage<Void> keepingSizes(VmSpec wish) {
-        return shown(wish.name())
-                .thenCompose(there -> {
-                    var before = there.map(vm -> DroppedImages.of(vm.vm())).orElse(List.of());
-                    return DroppedImages.any(wish, before)
-                            ? answered(queries.diskFiles())
-                                    .thenAccept(files ->
-                                            DroppedImages.refuseSmaller(
-                                                    wish, wish.name(), before, files))
-                            : CompletableFuture.completedFuture(null);
-                });
+    void keepingSizes(VmSpec wish) {
+        var there = shown(wish.name());
+var before = there.map(vm -> DroppedImages.of(vm.vm())).orElse(List.of());
+                    if (DroppedImages.any(wish, before)) { DroppedImages.refuseSmaller(wish, wish.name(), before, queries.diskFiles()); }
     }
 
     /**
      * The new VM, with a warning about old disks that it did not go on with, if they are still
      * there.
      */
-    private CompletionStage<VmView> view(Make make, VmState state) {
+    private VmView view(Make make, VmState state) {
         var view = VmView.of(make.spec().name(), state, reader.view());
         boolean mayHaveLeft = state instanceof Present vm && !vm.vm().past().kept().isEmpty();
-        return mayHaveLeft
-                ? carrier.within(queries.diskFiles())
-                        .exceptionally(_ -> Map.of())
-                        .thenApply(files ->
-                                view.withWarnings(
-                                        Stream.concat(
-                                                        OldDisks.left(state, files).stream(),
-                                                        make.warnings().stream())
-                                                .toList()))
-                : CompletableFuture.completedFuture(view.withWarnings(make.warnings()));
+        var left = mayHaveLeft ? OldDisks.left(state, queries.diskFiles()).stream() : Stream.<String>empty();
+return view.withWarnings(Stream.concat(left, make.warnings().stream()).toList());
     }
 
     private VmView view(Present vm) {
@@ -457,47 +390,17 @@ record VmCreation(
 
     // --- Several -------------------------------------------------------------------------------
 
-    private CompletionStage<List<VmView>> makeAll(List<Plan> plans, boolean start, OldDisks disks) {
-        var made = new ArrayList<CompletableFuture<VmView>>();
-        for (var plan : plans) {
-            made.add(
-                    (switch (plan) {
-                                case Make make -> make(make, false, disks);
-                                case Keep(var vm) -> CompletableFuture.completedFuture(view(vm));
-                            })
-                            .toCompletableFuture());
-        }
-        return CompletableFuture.allOf(made.toArray(CompletableFuture[]::new))
-                .handle((_, failure) -> Optional.ofNullable(failure))
-                .thenCompose(failure ->
-                        failure.isPresent()
-                                ? takeAway(plans, made, Failures.unwrap(failure.get()))
-                                : startInTurn(plans, start));
-    }
+    private List<VmView> makeAll(List<Plan> plans, boolean start, OldDisks disks) {
+var made = Handlers.runAll(plans, plan -> execute(plan, false, disks));
+try { made.forEach(Handlers::await); } catch (RuntimeException e) { throw takeAway(plans, made, e); }
+// One at a time: each placement sees the previous one, so the VMs spread over the servers.
+return plans.stream().map(plan -> start(plan, start)).toList();
+}
 
-    /** Each looks for a server when it is known where the one before it goes: so they spread. */
-    private CompletionStage<List<VmView>> startInTurn(List<Plan> plans, boolean start) {
-        CompletionStage<List<VmView>> started = CompletableFuture.completedFuture(List.of());
-        for (var plan : plans) {
-            started =
-                    started.thenCompose(before ->
-                            start(plan, start)
-                                    .thenApply(next ->
-                                            Stream.concat(before.stream(), Stream.of(next))
-                                                    .toList()));
-        }
-        return started;
-    }
-
-    private CompletionStage<VmView> start(Plan plan, boolean start) {
+    private VmView start(Plan plan, boolean start) {
         return switch (plan) {
-            case Keep(var vm) -> CompletableFuture.completedFuture(view(vm));
-            case Make make ->
-                    (start
-                                    ? requests.carry(make.spec().name(), new VmInput.Start())
-                                    : entities.show(make.spec().name())
-                                            .thenApply(EntityRequests.Shown::state))
-                            .thenCompose(state -> view(make, state));
+            case Keep(var vm) -> view(vm);
+            case Make make -> view(make, start ? requests.carry(make.spec().name(), new VmInput.Start()) : Handlers.await(entities.show(make.spec().name())).state());
         };
     }
 
@@ -505,8 +408,8 @@ record VmCreation(
      * Deletes what this request has made for certain, if not all of it succeeded. Where the outcome
      * is unknown, the VM may be somebody else's of the same name: that one is only told of.
      */
-    private CompletionStage<List<VmView>> takeAway(
-            List<Plan> plans, List<CompletableFuture<VmView>> made, Throwable failure) {
+    private RuntimeException takeAway(
+            List<Plan> plans, List<CompletableFuture<VmView>> made, RuntimeException failure) {
         var names = new ArrayList<VmName>();
         var unsure = new ArrayList<String>();
         for (int i = 0; i < plans.size(); i++) {
@@ -518,19 +421,9 @@ record VmCreation(
                 }
             }
         }
-        return all(
-                        names,
-                        name ->
-                                requests.carry(name, new VmInput.Delete(true))
-                                        .handle((_, left) -> left == null ? "" : name.value()))
-                .thenCompose(left -> {
-                    var still = left.stream().filter(name -> !name.isEmpty()).toList();
-                    var words = whatIsLeft(still, unsure);
-                    return CompletableFuture.failedFuture(
-                            failure instanceof ProblemException e
-                                    ? new ProblemException(e.problem().with("", words))
-                                    : failure);
-                });
+        var deleted = Handlers.runAll(names, name -> requests.carry(name, new VmInput.Delete(true)));
+var still = IntStream.range(0, names.size()).filter(i -> deleted.get(i).isCompletedExceptionally()).mapToObj(i -> names.get(i).value()).toList();
+return failure instanceof ProblemException e ? new ProblemException(e.problem().with("", whatIsLeft(still, unsure))) : failure;
     }
 
     /**
@@ -556,25 +449,5 @@ record VmCreation(
     static boolean isUnknown(Throwable failure) {
         return !(Failures.unwrap(failure) instanceof ProblemException e)
                 || e.problem().code() == Code.OUTCOME_UNKNOWN;
-    }
-
-    // -------------------------------------------------------------------------------------------
-
-    <T> CompletionStage<T> answered(CompletionStage<T> question) {
-        return carrier.within(question)
-                .exceptionallyCompose(thrown ->
-                        CompletableFuture.failedFuture(
-                                new ProblemException(Faults.notAnswering(thrown))));
-    }
-
-    /**
-     * The results in the order of what they are made from. All work goes on at once, as each asks
-     * other nodes.
-     */
-    private static <A, B> CompletionStage<List<B>> all(
-            Collection<A> from, Function<A, CompletionStage<B>> work) {
-        var stages = from.stream().map(work).map(CompletionStage::toCompletableFuture).toList();
-        return CompletableFuture.allOf(stages.toArray(CompletableFuture[]::new))
-                .thenApply(_ -> stages.stream().map(CompletableFuture::join).toList());
     }
 }

@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import dev.belay.http.Handlers;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
@@ -18,14 +19,14 @@ public final class VmCreator {
     }
 
     /** Fails with a problem if the VMs could not be created now. */
-    public CompletionStage<?> check(List<VmSpec> specs) {
-        return creation.planAll(specs);
+    public void check(List<VmSpec> specs) {
+        creation.planAll(specs);
     }
 
     /** Creates all or none, and returns the warnings for each. */
-    public CompletionStage<List<List<String>>> create(List<VmSpec> specs) {
-        return creation.createStopped(specs)
-                .thenApply(views -> views.stream().map(VmView::warnings).toList());
+    public List<List<String>> create(List<VmSpec> specs) {
+        var views = creation.createStopped(specs);
+return views.stream().map(VmView::warnings).toList();
     }
 
     /**
@@ -39,20 +40,15 @@ public final class VmCreator {
     /**
      * Returns the disks of deleted VMs with this name whose files still exist, the latest first.
      */
-    public CompletionStage<VmInput.Left> orphanedDisks(VmName vm) {
-        return creation.earlier(vm)
-                .thenApply(state ->
-                        state instanceof VmState.Present namesake
-                                ? new VmState.Absent(
-                                        namesake.vm().epoch(), namesake.vm().past().kept())
-                                : state)
-                .thenCombine(
-                        creation.answered(creation.queries().diskFiles()),
-                        (state, files) -> OldDisks.left(vm, state, files));
-    }
+    public VmInput.Left orphanedDisks(VmName vm) {
+var files = Handlers.start(creation.queries()::diskFiles);
+var state = creation.earlier(vm);
+if (state instanceof VmState.Present namesake) { state = new VmState.Absent(namesake.vm().epoch(), namesake.vm().past().kept()); }
+return OldDisks.left(vm, state, Handlers.await(files));
+}
 
     /** Sends a request that the caller has checked. */
-    public CompletionStage<VmState> request(VmName vm, VmInput.Request request) {
+    public VmState request(VmName vm, VmInput.Request request) {
         return creation.requests().carry(vm, request);
     }
 }

@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
 import dev.belay.decision.cluster.Outlook;
@@ -31,7 +32,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
 
-/** What only the servers know about VMs. */
+/** What only the servers know about VMs. The queries block, and each has a timeout. */
 public record VmQueries(ClusterReader reader, ServerQueries servers) {
     /** The first cluster version whose servers report guest clocks and open streams to guests. */
     private static final int GUEST_ACCESS_SINCE = 2;
@@ -54,86 +55,80 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
     }
 
     /** Returns what each reachable server has against a specification. */
-    CompletionStage<Map<ServerName, Fitness>> check(VmSpec spec) {
+    Map<ServerName, Fitness> check(VmSpec spec) {
         var asked = servers.reachable();
-        return servers.<Fitness>askEach(
+        var answers = Handlers.await(servers.<Fitness>askEach(
                         asked,
                         replyTo -> new ServerDesk.Check(spec, replyTo),
-                        ServerQueries.TIMEOUT)
-                .thenApply(answers ->
-                        asked.stream()
+                        ServerQueries.TIMEOUT));
+return asked.stream()
                                 .collect(
                                         Collectors.toMap(
                                                 server -> server,
-                                                server -> answers.getOrDefault(server, SILENT))));
+                                                server -> answers.getOrDefault(server, SILENT)));
     }
 
     /** Returns the files of mirrored disks on each server that answers. */
-    CompletionStage<Map<ServerName, List<DiskFile>>> diskFiles() {
-        return servers.askAll(ServerDesk.ListDisks::new)
-                .thenApply(answers ->
-                        answers.entrySet().stream()
+    Map<ServerName, List<DiskFile>> diskFiles() {
+        var answers = Handlers.await(servers.askAll(ServerDesk.ListDisks::new));
+return answers.entrySet().stream()
                                 .collect(
                                         Collectors.toMap(
                                                 Map.Entry::getKey,
-                                                answer -> answer.getValue().files())));
+                                                answer -> answer.getValue().files()));
     }
 
     /** Returns why the server kept the file; empty: it is gone. */
-    CompletionStage<Optional<String>> remove(ServerName server, DiskFile file) {
-        return servers.<ServerDesk.DiskRemoved>ask(
-                        server, replyTo -> new ServerDesk.RemoveDisk(file, replyTo), REMOVE_TIMEOUT)
-                .thenApply(ServerDesk.DiskRemoved::refusal);
+    Optional<String> remove(ServerName server, DiskFile file) {
+        return Handlers.await(servers.<ServerDesk.DiskRemoved>ask(
+                        server, replyTo -> new ServerDesk.RemoveDisk(file, replyTo), REMOVE_TIMEOUT)).refusal();
     }
 
     /** Returns what lockstep costs the VM; empty if it is not in lockstep. */
-    CompletionStage<Optional<LockstepFigures>> lockstep(Present vm) {
-        return this.<ServerDesk.Measured>askPrimary(
-                        vm, replyTo -> new ServerDesk.Measure(vm.vm().spec().name(), replyTo))
-                .thenApply(answer -> answer.flatMap(ServerDesk.Measured::figures));
+    Optional<LockstepFigures> lockstep(Present vm) {
+        var answer = this.<ServerDesk.Measured>askPrimary(
+                        vm, replyTo -> new ServerDesk.Measure(vm.vm().spec().name(), replyTo));
+return answer.flatMap(ServerDesk.Measured::figures);
     }
 
     /**
      * Returns the time that a guest in lockstep has lost because its agent does not set the clock.
      */
-    CompletionStage<Optional<Duration>> clockLag(Present vm) {
+    Optional<Duration> clockLag(Present vm) {
         var spec = vm.vm().spec();
         if (!spec.guestAgent() || reader.versionRefusal(GUEST_ACCESS_SINCE).isPresent()) {
-            return CompletableFuture.completedFuture(Optional.empty());
+            return Optional.empty();
         }
-        return this.<ServerDesk.ClockTold>askPrimary(
-                        vm, replyTo -> new ServerDesk.AskClock(spec.name(), replyTo))
-                .thenApply(answer -> answer.flatMap(ServerDesk.ClockTold::lag));
+        var answer = this.<ServerDesk.ClockTold>askPrimary(
+                        vm, replyTo -> new ServerDesk.AskClock(spec.name(), replyTo));
+return answer.flatMap(ServerDesk.ClockTold::lag);
     }
 
-    private <A> CompletionStage<Optional<A>> askPrimary(
+    private <A> Optional<A> askPrimary(
             Present vm, ServerQueries.Question<A> question) {
         List<ServerName> primary =
                 vm instanceof VmState.Lockstep pair ? List.of(pair.primary().server()) : List.of();
-        return servers.askEach(primary, question, FIGURES_TIMEOUT)
-                .thenApply(answers -> answers.values().stream().findFirst());
+        var answers = Handlers.await(servers.askEach(primary, question, FIGURES_TIMEOUT));
+return answers.values().stream().findFirst();
     }
 
     /** Returns the servers' estimates for those of the VMs that are starting or syncing. */
-    CompletionStage<Outlook> outlook(Collection<Present> vms) {
-        return servers.askEach(busyServers(vms), ServerDesk.AskOutlook::new, FIGURES_TIMEOUT)
-                .thenApply(answers ->
-                        answers.values().stream()
+    Outlook outlook(Collection<Present> vms) {
+        var answers = Handlers.await(servers.askEach(busyServers(vms), ServerDesk.AskOutlook::new, FIGURES_TIMEOUT));
+return answers.values().stream()
                                 .map(ServerDesk.OutlookTold::outlook)
-                                .reduce(Outlook.NONE, Outlook::and));
+                                .reduce(Outlook.NONE, Outlook::and);
     }
 
     /** Returns the progress in bytes of those of the VMs that are starting or syncing. */
-    CompletionStage<Map<VmName, Transfer>> transfers(Collection<Present> vms) {
+    Map<VmName, Transfer> transfers(Collection<Present> vms) {
         if (reader.versionRefusal(TRANSFERS_SINCE).isPresent()) {
-            return CompletableFuture.completedFuture(Map.of());
+            return Map.of();
         }
-        return servers.askEach(busyServers(vms), ServerDesk.ListTransfers::new, FIGURES_TIMEOUT)
-                .thenApply(answers -> {
-                    var all = new HashMap<VmName, Transfer>();
+        var answers = Handlers.await(servers.askEach(busyServers(vms), ServerDesk.ListTransfers::new, FIGURES_TIMEOUT));
+var all = new HashMap<VmName, Transfer>();
                     answers.values().forEach(answer -> all.putAll(answer.transfers()));
                     return all;
-                });
     }
 
     private static Set<ServerName> busyServers(Collection<Present> vms) {
@@ -145,17 +140,15 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
     }
 
     /** Reads the console from the server that runs the VM, or else from the last that did. */
-    CompletionStage<Optional<ConsoleSelection.Console>> console(Present vm) {
-        return servers.<ServerDesk.ConsoleRead>askEach(
+    Optional<ConsoleSelection.Console> console(Present vm) {
+        var answers = Handlers.await(servers.<ServerDesk.ConsoleRead>askEach(
                         servers.reachable(),
                         replyTo -> new ServerDesk.ReadConsole(vm.vm().spec().name(), replyTo),
-                        CONSOLE_TIMEOUT)
-                .thenApply(answers -> {
-                    var logs = new HashMap<ServerName, ConsoleLog>();
+                        CONSOLE_TIMEOUT));
+var logs = new HashMap<ServerName, ConsoleLog>();
                     answers.forEach((server, answer) ->
                             answer.log().ifPresent(log -> logs.put(server, log)));
                     return ConsoleSelection.newest(logs, Rights.right(vm).map(RunRight::server));
-                });
     }
 
     /** Opens a stream to the guest, on whichever server runs it. */
@@ -186,7 +179,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                                 : Duration.ZERO);
     }
 
-    CompletionStage<Map<ServerName, ServerDesk.StorageTold>> storage(VmName vm) {
-        return servers.askAll(replyTo -> new ServerDesk.AskStorage(vm, replyTo));
+    Map<ServerName, ServerDesk.StorageTold> storage(VmName vm) {
+        return Handlers.await(servers.askAll(replyTo -> new ServerDesk.AskStorage(vm, replyTo)));
     }
 }

@@ -1,5 +1,7 @@
 package dev.belay.feature.vm;
 
+import dev.belay.http.Handlers;
+import dev.belay.os.Waiting;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.fit.DiskHolds;
 import dev.belay.decision.vm.state.VmState;
@@ -19,39 +21,32 @@ import java.util.function.Supplier;
 record VmReboot(
         VmName vm,
         VmCreation.Requests requests,
-        Supplier<CompletionStage<VmState.Present>> current) {
+        Supplier<VmState.Present> current) {
     private static final int POLLS = 100;
-    private static final Executor LATER =
-            CompletableFuture.delayedExecutor(100, TimeUnit.MILLISECONDS);
+    private static final long POLL_MILLIS = 100;
 
-    CompletionStage<VmState> run(boolean kill) {
-        return current.get()
-                .thenCompose(state -> {
-                    if (state instanceof VmState.Stopped) {
-                        throw new ProblemException(
+    VmState run(boolean kill) {
+        if (current.get() instanceof VmState.Stopped) {throw new ProblemException(
                                 Problem.Code.CONFLICT,
                                 "VM '%s' is stopped.%s".formatted(vm, VmResource.UNCHANGED),
-                                "Start it: belay vm start " + vm);
-                    }
-                    return requests.carry(vm, new VmInput.Stop(kill));
-                })
-                .thenCompose(state -> start(state, POLLS));
+                                "Start it: belay vm start " + vm);}
+return start(requests.carry(vm, new VmInput.Stop(kill)));
     }
 
     /**
      * A second copy ends before the guest is asked to stop. A start until then would cancel the
      * stop.
      */
-    private CompletionStage<VmState> start(VmState state, int polls) {
-        if (state instanceof VmState.Stopping
-                || state instanceof VmState.Stopped
-                || state instanceof VmState.FailingOver) {
-            return requests.carry(vm, new VmInput.Start());
-        }
-        if (polls == 0) {
-            return requests.carry(vm, new VmInput.Start())
-                    .thenApply(_ -> {
-                        if (state instanceof VmState.Present held && !held.vm().jobs().isEmpty()) {
+    private VmState start(VmState state) {
+for (int poll = 0; poll < POLLS && !isStopping(state); poll++) {
+Handlers.idle(() -> Waiting.millis(POLL_MILLIS));
+try { state = current.get(); } catch (RuntimeException _) {
+// The stop is stored, so the start must still be sent.
+}
+}
+var started = requests.carry(vm, new VmInput.Start());
+if (isStopping(state)) { return started; }
+if (state instanceof VmState.Present held && !held.vm().jobs().isEmpty()) {
                             throw new ProblemException(
                                     Problem.Code.CONFLICT,
                                     "The reboot was canceled, because it would end %s."
@@ -63,10 +58,10 @@ record VmReboot(
                                 "VM '%s' did not start shutting down in time, so the reboot was canceled."
                                         .formatted(vm),
                                 "For details: belay vm show " + vm);
-                    });
-        }
-        return CompletableFuture.supplyAsync(current, LATER)
-                .thenCompose(next -> next.<VmState>handle((now, _) -> now == null ? state : now))
-                .thenCompose(next -> start(next, polls - 1));
+}
+
+private static boolean isStopping(VmState state) { return state instanceof VmState.Stopping
+                || state instanceof VmState.Stopped
+                || state instanceof VmState.FailingOver;
     }
 }

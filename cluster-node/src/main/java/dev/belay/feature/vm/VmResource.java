@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
@@ -115,135 +116,116 @@ public final class VmResource {
      * Finds a VM, or fails with the problem that there is none. The route's role was checked
      * before.
      */
-    public static Function<VmName, CompletionStage<Present>> finder(ApiContext api) {
-        return new VmResource(api, Caller.ROOT)::present;
+    public static Present find(ApiContext api, VmName vm) {
+        return new VmResource(api, Caller.ROOT).present(vm);
     }
 
-    private CompletionStage<HttpResponse> list(HttpRequest request) {
+    private HttpResponse list(HttpRequest request) {
         Query.of(request);
         var vms =
                 reader.vms().stream()
                         .filter(vm -> caller.mayAskFor(vm.vm().spec().name()))
                         .toList();
-        return queries.outlook(vms)
-                .thenCombine(
-                        queries.transfers(vms),
-                        (outlook, transfers) -> {
-                            var view = reader.view().with(outlook);
-                            return Answers.json(
+        var pending = Handlers.start(() -> queries.transfers(vms));
+var outlook = queries.outlook(vms);
+var transfers = Handlers.await(pending);
+var view = reader.view().with(outlook);
+return Answers.json(
                                     200,
                                     vms.stream()
                                             .map(vm ->
                                                     VmView.of(vm, view).withTransferFrom(transfers))
                                             .toList(),
                                     Answers.current(reader.isCurrent()));
-                        });
     }
 
-    private CompletionStage<HttpResponse> show(String name, HttpRequest request) {
+    private HttpResponse show(String name, HttpRequest request) {
         Query.of(request);
-        return existing(name(name))
-                .thenCompose(vm ->
-                        measured(vm.state(), vm.current())
-                                .thenApply(view ->
-                                        Answers.json(200, view, Answers.current(vm.current()))));
+        var vm = existing(name(name));
+var view = measured(vm.state(), vm.current());
+return Answers.json(200, view, Answers.current(vm.current()));
     }
 
     /** A VM with what only its servers know. */
-    private CompletionStage<VmView> measured(Present vm, boolean current) {
-        return queries.lockstep(vm)
-                .thenCombine(
-                        queries.outlook(List.of(vm)),
-                        (figures, outlook) ->
-                                VmView.of(
-                                        vm,
-                                        reader.view().with(outlook),
-                                        figures,
-                                        Optional.of(current)))
-                .thenCombine(queries.transfers(List.of(vm)), VmView::withTransferFrom)
-                .thenApply(view ->
-                        view.primary()
-                                .flatMap(reader::report)
-                                .map(view::withProblemsFrom)
-                                .orElse(view))
-                .thenCombine(
-                        queries.clockLag(vm),
-                        (view, lag) -> lag.map(view::withClockLag).orElse(view));
-    }
+    private VmView measured(Present vm, boolean current) {
+var figures = Handlers.start(() -> queries.lockstep(vm));
+var transfers = Handlers.start(() -> queries.transfers(List.of(vm)));
+var lag = Handlers.start(() -> queries.clockLag(vm));
+var outlook = queries.outlook(List.of(vm));
+var view = VmView.of(vm, reader.view().with(outlook), Handlers.await(figures), Optional.of(current)).withTransferFrom(Handlers.await(transfers));
+view = view.primary().flatMap(reader::report).map(view::withProblemsFrom).orElse(view);
+return Handlers.await(lag).map(view::withClockLag).orElse(view);
+}
 
-    private CompletionStage<HttpResponse> failovers(String name, HttpRequest request) {
+    private HttpResponse failovers(String name, HttpRequest request) {
         Query.of(request);
-        return existing(name(name))
-                .thenApply(vm ->
-                        Answers.json(
+        var vm = existing(name(name));
+return Answers.json(
                                 200,
                                 FailoverView.all(vm.state().vm()),
-                                Answers.current(vm.current())));
+                                Answers.current(vm.current()));
     }
 
     /**
      * Answers with the last lines of the console, fit for a terminal. If no server has any, the
      * answer is empty and names no server.
      */
-    private CompletionStage<HttpResponse> console(String name, HttpRequest request) {
+    private HttpResponse console(String name, HttpRequest request) {
         int lines = (int) Query.of(request, "lines").number("lines", 1, MOST_LINES).orElse(LINES);
-        return existing(name(name))
-                .thenCompose(vm -> carrier.within(queries.console(vm.state())))
-                .thenApply(found ->
-                        found.map(console ->
+        var vm = existing(name(name));
+var found = queries.console(vm.state());
+return found.map(console ->
                                         Answers.text(
                                                 PlainText.lastLines(console.text(), lines),
                                                 RawHeader.create(
                                                         "Belay-Server", console.server().value())))
-                                .orElseGet(() -> Answers.text("")));
+                                .orElseGet(() -> Answers.text(""));
     }
 
     /** Changes the VM that the specification names to what it says. */
-    private CompletionStage<HttpResponse> change(HttpRequest request) {
+    private HttpResponse change(HttpRequest request) {
         Query.of(request);
         var wish = VmChange.read(request);
         return change(wish.spec().name(), wish::of);
     }
 
-    private CompletionStage<HttpResponse> change(String name, HttpRequest request) {
+    private HttpResponse change(String name, HttpRequest request) {
         Query.of(request);
         var vm = name(name);
         return change(vm, VmChange.read(vm, request)::of);
     }
 
     /** Changes only what the body names. */
-    private CompletionStage<HttpResponse> adjust(String name, HttpRequest request) {
+    private HttpResponse adjust(String name, HttpRequest request) {
         Query.of(request);
         return change(name(name), SpecPatch.read((HttpEntity.Strict) request.entity())::applyTo);
     }
 
     /** Puts a medium into one of its CD drives, also while it runs. */
-    private CompletionStage<HttpResponse> insert(String name, String drive, HttpRequest request) {
+    private HttpResponse insert(String name, String drive, HttpRequest request) {
         Query.of(request);
         return change(
                 name(name), CdromChange.read(drive, (HttpEntity.Strict) request.entity())::in);
     }
 
-    private CompletionStage<HttpResponse> eject(String name, String drive, HttpRequest request) {
+    private HttpResponse eject(String name, String drive, HttpRequest request) {
         Query.of(request);
         return change(name(name), new CdromChange(drive, Optional.empty())::in);
     }
 
-    private CompletionStage<HttpResponse> change(VmName vm, UnaryOperator<VmSpec> wish) {
+    private HttpResponse change(VmName vm, UnaryOperator<VmSpec> wish) {
         caller.mustBeFor(vm);
-        return existing(vm)
-                .thenCompose(there -> {
-                    if (!there.current()) {
+        var there = existing(vm);
+if (!there.current()) {
                         throw new ProblemException(Faults.notAnswering(new TimeoutException()));
                     }
                     var now = there.state().vm().spec();
                     var wished = ImageResolver.of(reader).in(wish.apply(now), Optional.of(now));
                     caller.mustBeAllowed(wished, Optional.of(now), caller.theirs(reader));
                     return changes.of(there.state(), wished);
-                });
     }
 
-    private CompletionStage<HttpResponse> start(String name, HttpRequest request) {
+    private HttpResponse start(String name, HttpRequest request) {
         var drive = Query.of(request, "bootFrom").text("bootFrom").map(Query::shown);
         refuseIfDiskIsLent(name(name));
         return change(
@@ -272,19 +254,19 @@ public final class VmResource {
                 });
     }
 
-    private CompletionStage<HttpResponse> stop(String name, HttpRequest request) {
+    private HttpResponse stop(String name, HttpRequest request) {
         return change(name, new VmInput.Stop(Query.of(request, "kill").flag("kill", false)));
     }
 
-    private CompletionStage<HttpResponse> reboot(String name, HttpRequest request) {
+    private HttpResponse reboot(String name, HttpRequest request) {
         var vm = name(name);
         boolean kill = Query.of(request, "kill").flag("kill", false);
-        return new VmReboot(vm, this::carry, () -> present(vm))
-                .run(kill)
-                .thenApply(state -> Answers.json(202, VmView.of(vm, state, reader.view())));
+        var state = new VmReboot(vm, this::carry, () -> present(vm))
+                .run(kill);
+return Answers.json(202, VmView.of(vm, state, reader.view()));
     }
 
-    private CompletionStage<HttpResponse> delete(String name, HttpRequest request) {
+    private HttpResponse delete(String name, HttpRequest request) {
         if (caller.may().role() != Role.ADMIN
                 && reader.vms().stream()
                         .map(vm -> vm.vm().spec())
@@ -297,18 +279,18 @@ public final class VmResource {
         return change(name, new VmInput.Delete(Query.of(request, "force").flag("force", false)));
     }
 
-    private CompletionStage<HttpResponse> protect(String name, HttpRequest request) {
+    private HttpResponse protect(String name, HttpRequest request) {
         return change(
                 name,
                 new VmInput.Protect(Query.of(request, "level").choice("level", Choice.LEVEL)));
     }
 
-    private CompletionStage<HttpResponse> switchover(String name, HttpRequest request) {
+    private HttpResponse switchover(String name, HttpRequest request) {
         Query.of(request);
         return change(name, new VmInput.Switchover());
     }
 
-    private CompletionStage<HttpResponse> move(String name, HttpRequest request) {
+    private HttpResponse move(String name, HttpRequest request) {
         var to = Query.of(request, "to").text("to");
         return change(
                 name,
@@ -340,7 +322,7 @@ public final class VmResource {
                 WHICH_SERVER);
     }
 
-    private CompletionStage<HttpResponse> change(String name, VmInput.Request wish) {
+    private HttpResponse change(String name, VmInput.Request wish) {
         var vm = name(name);
         boolean kills =
                 wish.equals(new VmInput.Stop(true)) || wish.equals(new VmInput.Delete(true));
@@ -352,13 +334,12 @@ public final class VmResource {
                         .map(one ->
                                 "Powering off the VM aborts %s.".formatted(DiskHolds.titles(one)))
                         .toList();
-        return carry(vm, wish)
-                .thenApply(state ->
-                        Answers.json(
-                                202, VmView.of(vm, state, reader.view()).withWarnings(warnings)));
+        var state = carry(vm, wish);
+return Answers.json(
+                                202, VmView.of(vm, state, reader.view()).withWarnings(warnings));
     }
 
-    private CompletionStage<VmState> carry(VmName vm, VmInput.Request request) {
+    private VmState carry(VmName vm, VmInput.Request request) {
         var wish =
                 new Carrier.Wish(
                         "%s for vm %s".formatted(request.getClass().getSimpleName(), vm),
@@ -463,20 +444,16 @@ public final class VmResource {
     private record Existing(Present state, boolean current) {}
 
     /** The VM, or the problem that there is none. */
-    CompletionStage<Present> present(VmName vm) {
-        return existing(vm).thenApply(Existing::state);
+    Present present(VmName vm) {
+        return existing(vm).state();
     }
 
-    private CompletionStage<Existing> existing(VmName vm) {
-        return carrier.within(entities.show(vm))
-                .exceptionallyCompose(
-                        thrown -> failed(new ProblemException(Faults.notAnswering(thrown))))
-                .thenApply(shown -> {
-                    if (shown.state() instanceof Present present) {
+    private Existing existing(VmName vm) {
+        var shown = carrier.answered(entities.show(vm));
+if (shown.state() instanceof Present present) {
                         return new Existing(present, shown.current());
                     }
                     throw new ProblemException(notFound(vm));
-                });
     }
 
     static Problem unsupported(String detail) {
@@ -493,9 +470,5 @@ public final class VmResource {
         } catch (IllegalArgumentException e) {
             throw new ProblemException(Code.INVALID_PARAMETER, Faults.told(e) + ".", EXISTING);
         }
-    }
-
-    private static <T> CompletionStage<T> failed(Throwable thrown) {
-        return CompletableFuture.failedFuture(thrown);
     }
 }

@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import dev.belay.http.Handlers;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.backup.BackupDirectory;
 import dev.belay.decision.VmInput;
@@ -37,18 +38,18 @@ public final class VmRestorer {
     }
 
     /**
-     * Completes when the cluster has stored the revert, with a warning if it detaches disks.
+     * Returns when the cluster has stored the revert, with a warning if it detaches disks.
      *
      * @param saved the backup's specification, with the paths of its images
      */
-    public CompletionStage<Optional<String>> revert(
+    public Optional<String> revert(
             VmState.Present vm, ObjectNode saved, long restoredBytes) {
         var now = vm.vm().spec();
         var spec = reverted(now, SpecBody.specs(entity(saved)).all().getFirst());
         requireSameDisksIfAdopted(now, spec);
-        return creation.pins()
-                .around(List.of(spec), () -> commit(vm, spec, restoredBytes))
-                .thenApply(_ -> ReplacedDisks.detachWarning(now, spec));
+        creation.pins()
+                .around(List.of(spec), () -> commit(vm, spec, restoredBytes));
+return ReplacedDisks.detachWarning(now, spec);
     }
 
     private static void requireSameDisksIfAdopted(VmSpec now, VmSpec spec) {
@@ -61,62 +62,46 @@ public final class VmRestorer {
         }
     }
 
-    private CompletionStage<VmState> commit(VmState.Present vm, VmSpec spec, long restoredBytes) {
-        var now = vm.vm().spec();
-        return creation.examine(spec, List.of())
-                .thenCombine(
-                        new DiskPreflight(creation).revert(vm, spec, restoredBytes),
-                        (make, _) -> make)
-                .thenCompose(make ->
-                        creation.requests()
-                                .carry(now.name(), new VmInput.Revert(make.spec(), now)));
-    }
+    private VmState commit(VmState.Present vm, VmSpec spec, long restoredBytes) {
+var now = vm.vm().spec();
+var preflight = Handlers.start(() -> { new DiskPreflight(creation).revert(vm, spec, restoredBytes); return true; });
+var make = creation.examine(spec, List.of());
+Handlers.await(preflight);
+return creation.requests().carry(now.name(), new VmInput.Revert(make.spec(), now));
+}
 
     /** Gives a stopped VM back the disks that it had {@code before} its last revert. */
-    public CompletionStage<VmView> undo(Vm vm, Optional<Vm> before) {
+    public VmView undo(Vm vm, Optional<Vm> before) {
         var now = vm.spec();
         var disks = ReplacedDisks.of(vm, before);
         var spec = reverted(now, before.orElseThrow().spec());
         requireSameDisksIfAdopted(now, spec);
-        return new DiskPreflight(creation)
-                .idle(now.name())
-                .thenCompose(_ -> creation.answered(creation.queries().diskFiles()))
-                .thenAccept(files -> ReplacedDisks.requireFiles(now.name(), disks, files))
-                .thenCompose(_ ->
-                        creation.requests()
-                                .carry(now.name(), new VmInput.UndoRevert(spec, now, disks)))
-                .thenApply(state ->
-                        VmView.of(now.name(), state, creation.reader().view())
+        new DiskPreflight(creation)
+                .idle(now.name());
+var files = creation.queries().diskFiles();
+ReplacedDisks.requireFiles(now.name(), disks, files);
+var state = creation.requests()
+                                .carry(now.name(), new VmInput.UndoRevert(spec, now, disks));
+return VmView.of(now.name(), state, creation.reader().view())
                                 .withWarnings(
-                                        ReplacedDisks.detachWarning(now, spec).stream().toList()));
+                                        ReplacedDisks.detachWarning(now, spec).stream().toList());
     }
 
     /** Fails while a backup of the VM is in progress. */
-    public CompletionStage<?> requireIdle(VmName vm) {
-        return new DiskPreflight(creation).idle(vm);
+    public void requireIdle(VmName vm) {
+        new DiskPreflight(creation).idle(vm);
     }
 
     /** Creates a stopped VM, with a warning if that was possible only without its ISOs. */
-    public CompletionStage<Optional<String>> create(ObjectNode saved) {
-        return CompletableFuture.completedFuture(saved)
-                .thenCompose(this::post)
-                .thenApply(_ -> Optional.<String>empty())
-                .exceptionallyCompose(failure ->
-                        Failures.unwrap(failure) instanceof ProblemException e
-                                        && Set.of(
-                                                        Problem.Code.INVALID_SPEC,
-                                                        Problem.Code.NO_SERVER_FITS)
-                                                .contains(e.problem().code())
-                                        && BackupDirectory.eject(saved)
-                                ? post(saved)
-                                        .thenApply(_ ->
-                                                Optional.of(
-                                                        "The VM's CD drives are empty, because an ISO is missing."))
-                                : CompletableFuture.failedFuture(failure));
-    }
+    public Optional<String> create(ObjectNode saved) {
+try { post(saved); return Optional.empty(); } catch (ProblemException e) {
+if (!Set.of(Problem.Code.INVALID_SPEC, Problem.Code.NO_SERVER_FITS).contains(e.problem().code()) || !BackupDirectory.eject(saved)) { throw e; }
+post(saved);
+return Optional.of("The VM's CD drives are empty, because an ISO is missing.");
+}
+}
 
-    private CompletionStage<HttpResponse> post(ObjectNode spec) {
-        return creation.create(HttpRequest.POST("/?start=false").withEntity(entity(spec)));
+    private void post(ObjectNode spec) { creation.create(HttpRequest.POST("/?start=false").withEntity(entity(spec)));
     }
 
     private static HttpEntity.Strict entity(ObjectNode json) {

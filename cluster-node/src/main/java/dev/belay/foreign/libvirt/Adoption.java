@@ -175,7 +175,7 @@ public record Adoption(Job job, Adoption.Request request) {
                             : new VmInput.Create(disks.copyIn(spec, directory), false);
             job.progress().ignoreCancel();
             mayExist = true;
-            Waiting.reply(job.request().apply(spec.name(), creation));
+            var _ = job.request().apply(spec.name(), creation);
             job.awaitView(spec.adopted().orElseThrow().uuid(), true);
         } finally {
             job.staging().release(directory);

@@ -31,7 +31,7 @@ record DiskChoice(Job job, Optional<String> choice) {
         var names = domain.formerNames().isEmpty() ? List.of(spec.name()) : domain.formerNames();
         var found = new ArrayList<EarlierDisks>();
         for (var name : names) {
-            Waiting.reply(job.orphanedDisks().apply(name)).remains().stream()
+            job.orphanedDisks().apply(name).remains().stream()
                     .filter(remains -> !remains.taken())
                     .forEach(remains ->
                             found.add(EarlierDisks.of(name, remains, removed.orElse(definition))));

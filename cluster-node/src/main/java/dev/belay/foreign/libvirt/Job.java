@@ -30,8 +30,8 @@ import java.util.function.Function;
 public record Job(
         ApiContext api,
         Consumer<VmSpec> refuseConflicts,
-        BiFunction<VmName, VmInput.Request, CompletionStage<VmState>> request,
-        Function<VmName, CompletionStage<VmInput.Left>> orphanedDisks,
+        BiFunction<VmName, VmInput.Request, VmState> request,
+        Function<VmName, VmInput.Left> orphanedDisks,
         Staging staging,
         ProgressJob progress) {
     private static final Duration SERVER_LIMIT = Duration.ofSeconds(60);

@@ -45,8 +45,7 @@ public record Redefinition(Job job, VmSpec now) {
             }
             TrialStart.run(domain, next, AdoptedVms.trialTpm(job.staging()));
             job.progress().ignoreCancel();
-            Waiting.reply(
-                    job.request().apply(now.name(), new VmInput.Change(next, Optional.of(now))));
+            var _ = job.request().apply(now.name(), new VmInput.Change(next, Optional.of(now)));
             if (next.adopted().equals(now.adopted())) {
                 // Only the file's spelling differed, so the periodic sync sees nothing to do.
                 domain.redefine(next);

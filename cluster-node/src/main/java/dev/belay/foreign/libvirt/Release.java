@@ -53,7 +53,7 @@ public record Release(Job job, Vm vm) {
             }
             job.progress().ignoreCancel();
             try {
-                var left = Waiting.reply(job.request().apply(name, new VmInput.Delete(false)));
+                var left = job.request().apply(name, new VmInput.Delete(false));
                 if (left instanceof VmState.Absent absent && absent.last().isAfter(vm.epoch())) {
                     throw Job.refusal(
                             "The VM ran again at the last moment; belay vm disks lists its newest data.");

@@ -85,7 +85,7 @@ class PasswordHashTest {
 
     @Test
     void aMalformedHashFailsTheLogin() {
-        assertThat(Passwords.isRight("", Optional.of(new Secret("$"))).toCompletableFuture().join())
+        assertThat(Passwords.isRight("", Optional.of(new Secret("$"))))
                 .isFalse();
     }
 }

@@ -27,13 +27,10 @@ class SnapshotRecorderTest {
         assertThat(admin.request(WEB, create, Caller.ROOT.asks(create))).isCompleted();
         var recorder = new SnapshotRecorder(admin, admin, owners, FakeAdmin.ALPHA);
         var _ =
-                Waiting.reply(
-                        recorder.take(
-                                owners.of(WEB).orElseThrow(),
+                recorder.take(owners.of(WEB).orElseThrow(),
                                 "pre",
                                 () ->
-                                        CompletableFuture.completedFuture(
-                                                Source.<Progress>never())));
+                                        Source.<Progress>never());
 
         recorder.endAbandoned(true);
         assertThat(owners.pendingSnapshots()).hasSize(1);

@@ -335,9 +335,7 @@ class ChangeApiTest {
         Runnable revert =
                 () ->
                         new VmRestorer(api, Caller.ROOT)
-                                .revert(vm, saved, 64 << 20)
-                                .toCompletableFuture()
-                                .join();
+                                .revert(vm, saved, 64 << 20);
 
         node.admin.storage = new ServerDesk.StorageTold(false, Optional.of(1L << 20));
         assertThatThrownBy(revert::run).hasMessageContaining("need 64 MiB");

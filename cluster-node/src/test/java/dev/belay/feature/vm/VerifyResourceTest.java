@@ -23,11 +23,10 @@ class VerifyResourceTest {
                         new Epoch(2),
                         new ServerName("bravo"),
                         new Incarnation(1));
-        var answer =
-                VerifyResource.namingTheServer(
-                        mirror, CompletableFuture.failedFuture(new TimeoutException()));
+        var thrown = catchThrowable(() -> VerifyResource.namingTheServer(
+                        mirror, CompletableFuture.failedFuture(new TimeoutException())));
 
-        var problem = Faults.problem(catchThrowable(answer.toCompletableFuture()::join), "verify");
+        var problem = Faults.problem(thrown, "verify");
 
         assertThat(problem.code()).isEqualTo(Problem.Code.NOT_ANSWERING);
         assertThat(problem.toString()).contains("Server bravo", "'web'").doesNotContain("quorum");

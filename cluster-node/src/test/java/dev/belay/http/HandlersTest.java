@@ -1,0 +1,72 @@
+package dev.belay.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class HandlersTest {
+    private final Handlers handlers = new Handlers();
+    private final CompletableFuture<Boolean> signal = new CompletableFuture<>();
+
+    @Test
+    void fullGroupRejectsRequestsUntilHandlersEndEvenByFailing() {
+        var waiting = Stream.generate(() -> handlers.submit(() -> Handlers.await(signal))).limit(Handlers.MAX_CONCURRENT).toList();
+
+        var rejection = catchThrowable(handlers.submit(() -> true)::join);
+        assertThat(Faults.problem(rejection, "test").code()).isEqualTo(Problem.Code.TOO_MANY_REQUESTS);
+        assertThat(new Handlers().submit(() -> true).join()).isTrue();
+
+        signal.completeExceptionally(new IllegalStateException("failed"));
+        waiting.forEach(handler -> assertThatThrownBy(handler::join).hasRootCauseMessage("failed"));
+        assertThat(handlers.submit(() -> Thread.currentThread().isVirtual()).join()).isTrue();
+    }
+
+    @Test
+    void busyHandlersLeaveACarrierForOtherVirtualThreads() {
+        assumeTrue(Runtime.getRuntime().availableProcessors() > 1);
+        var isDone = new AtomicBoolean();
+        try {
+            for (int i = 0; i < Runtime.getRuntime().availableProcessors(); i++) {
+                var _ = new Handlers().submit(() -> {
+                    signal.complete(true);
+                    while (!isDone.get()) { Thread.onSpinWait(); }
+                    return true;
+                });
+            }
+            signal.join();
+            assertThat(CompletableFuture.runAsync(() -> {}, Thread::startVirtualThread)).succeedsWithin(Duration.ofSeconds(20));
+        } finally {
+            isDone.set(true);
+        }
+    }
+
+    @Test
+    void handlerThatBlocksOutsideAwaitDoesNotStallOthers() {
+        assertThat(Handlers.map(List.of(1, 2), item -> item == 1 ? signal.join() : signal.complete(true))).containsExactly(true, true);
+    }
+
+    @Test
+    void mapRunsInParallelAndThrowsTheFirstItemsFailure() {
+        assertThatThrownBy(() -> Handlers.map(List.of(1, 2), item -> {
+            var _ = item == 1 ? Handlers.await(signal) : signal.complete(true);
+            throw new IllegalStateException("item " + item);
+        })).hasMessage("item 1");
+    }
+
+    @Test
+    void timeoutLeavesTheAwaitedStageRunning() {
+        assertThatThrownBy(() -> Handlers.await(signal, Duration.ZERO)).hasCauseInstanceOf(TimeoutException.class);
+        assertThat(signal).isNotDone();
+    }
+}
