@@ -1,5 +1,6 @@
 package dev.belay.feature.access;
 
+import dev.belay.model.WireNames;
 import dev.belay.admin.ClusterReader;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
@@ -291,7 +292,7 @@ return Answers.json(200, view(caller));
     }
 
     private Accounts carry(String name, String address, AccessInput wish) {
-        var what = wish.getClass().getSimpleName();
+        var what = WireNames.of(wish.getClass());
         return carrier.carry(
                 new Carrier.Wish(
                         "login",

@@ -1,5 +1,6 @@
 package dev.belay.feature.server;
 
+import dev.belay.model.WireNames;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
@@ -113,7 +114,7 @@ record ServerResource(
             Caller caller, NodeInfo server, ServerInput.Request request, String repeat) {
         return carry(
                 server,
-                request.getClass().getSimpleName(),
+                WireNames.of(request.getClass()),
                 api.entities().request(server.name(), request, caller.asks(request)),
                 repeat);
     }

@@ -1,5 +1,6 @@
 package dev.belay.feature.vm;
 
+import dev.belay.model.WireNames;
 import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
@@ -342,7 +343,7 @@ return Answers.json(
     private VmState carry(VmName vm, VmInput.Request request) {
         var wish =
                 new Carrier.Wish(
-                        "%s for vm %s".formatted(request.getClass().getSimpleName(), vm),
+                        "%s for vm %s".formatted(WireNames.of(request.getClass()), vm),
                         "/api/v1/vms/" + vm,
                         repeat(request),
                         !(request instanceof VmInput.Delete
