@@ -1,6 +1,7 @@
 package dev.belay.backup;
 
 import dev.belay.model.ByteCount;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -22,7 +23,7 @@ public final class BackgroundCheck implements AutoCloseable {
 
     private final FutureTask<Optional<String>> result;
     private volatile ByteCount verified = new ByteCount(0, 0);
-    private volatile long advancedAt = System.nanoTime();
+    private volatile TimeMark advancedAt = TimeMark.now();
 
     /** Starts a verification, which reports its progress and returns the damage that it finds. */
     public BackgroundCheck(Function<Consumer<ByteCount>, Optional<String>> verification) {
@@ -35,7 +36,7 @@ public final class BackgroundCheck implements AutoCloseable {
             throw new CancellationException();
         }
         verified = bytes;
-        advancedAt = System.nanoTime();
+        advancedAt = TimeMark.now();
     }
 
     /**
@@ -48,7 +49,7 @@ public final class BackgroundCheck implements AutoCloseable {
             try {
                 return result.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
             } catch (TimeoutException _) {
-                if (System.nanoTime() - advancedAt > Tool.STALL_LIMIT.toNanos()) {
+                if (advancedAt.isOlderThan(Tool.STALL_LIMIT)) {
                     throw new HypervisorException(
                             "The backup storage has stopped responding. Check its mount.", true);
                 }

@@ -1,6 +1,7 @@
 package dev.belay.job;
 
 import dev.belay.model.ByteCount;
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
@@ -19,7 +20,7 @@ public final class StepNews {
     private volatile Progress latest = Progress.running(0, Optional.empty(), Optional.empty());
     private volatile boolean hasEnded;
     private boolean hasReported;
-    private long reportedAt;
+    private TimeMark reportedAt = TimeMark.now();
 
     public synchronized void percent(int now) {
         report(Progress.running(now, Optional.empty(), Optional.empty()));
@@ -34,7 +35,7 @@ public final class StepNews {
     public synchronized void bytes(int now, long done, long total) {
         if (now != latest.percent()
                 || latest.bytes().isEmpty()
-                || System.nanoTime() - reportedAt >= BYTES_INTERVAL.toNanos()) {
+                || reportedAt.isOlderThan(BYTES_INTERVAL)) {
             var count = new ByteCount(done, total);
             report(Progress.running(now, Optional.of(count), Optional.empty()));
         }
@@ -49,7 +50,7 @@ public final class StepNews {
         if (!hasReported || !update.equals(latest)) {
             hasReported = true;
             latest = update;
-            reportedAt = System.nanoTime();
+            reportedAt = TimeMark.now();
             tell(update);
         }
     }

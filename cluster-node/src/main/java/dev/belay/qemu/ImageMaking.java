@@ -5,15 +5,16 @@ import dev.belay.job.ProgressJob;
 import dev.belay.model.ByteCount;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.Firmware;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.BootLayout;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.disk.QemuImg;
+import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.image.ImageSource;
 import dev.belay.qemu.image.ImageSource.Source;
-import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.image.QemuImgCommand;
-import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore.Admission;
 import java.io.IOException;
@@ -80,14 +81,14 @@ final class ImageMaking {
         var sources = new ImageSource(settings);
         var source = sources.look(file);
         var part = images.begin();
-        long started = System.nanoTime();
+        var started = TimeMark.now();
         try {
             long needed =
                     sources.neededBytes(
                             source,
                             _ -> {
                                 refuseUnwanted();
-                                if (System.nanoTime() - started > RESPOND_WITHIN.toNanos()) {
+                                if (started.isOlderThan(RESPOND_WITHIN)) {
                                     begin(whenBegun);
                                 }
                             });

@@ -5,6 +5,7 @@ import dev.belay.job.ProgressJob;
 import dev.belay.model.ByteCount;
 import dev.belay.model.ClusterImage;
 import dev.belay.os.DurableFile;
+import dev.belay.os.TimeMark;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.ImagePaths;
 import dev.belay.qemu.host.QemuSettings;
@@ -70,8 +71,8 @@ final class ServerImages implements ImageJobs {
     /** Files that are being written. Those of earlier processes are not among them. */
     private final Set<Path> begun = ConcurrentHashMap.newKeySet();
 
-    /** Since when nobody needs a file, in nanoseconds. */
-    private final Map<Path, Long> unneeded = new ConcurrentHashMap<>();
+    /** Since when nobody needs a file. */
+    private final Map<Path, TimeMark> unneeded = new ConcurrentHashMap<>();
 
     private final Map<String, String> lacking = new ConcurrentHashMap<>();
 
@@ -334,7 +335,6 @@ final class ServerImages implements ImageJobs {
     }
 
     private boolean isUnneededForLong(Path file) {
-        long now = System.nanoTime();
-        return now - unneeded.computeIfAbsent(file, _ -> now) > KEPT.toNanos();
+        return unneeded.computeIfAbsent(file, _ -> TimeMark.now()).isOlderThan(KEPT);
     }
 }

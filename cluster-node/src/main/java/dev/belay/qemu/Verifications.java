@@ -5,6 +5,7 @@ import dev.belay.job.Progress;
 import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLines;
 import dev.belay.model.RunRight;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import dev.belay.qemu.pair.DiskVerification;
 import dev.belay.qemu.pair.OfferedSums;
@@ -136,15 +137,15 @@ final class Verifications {
     }
 
     private boolean awaitResync(PairHalf old, ProgressJob job) {
-        long since = System.nanoTime();
+        var since = TimeMark.now();
         while (!job.isCanceled() && old.replica().isRunning() && Waiting.millis(100)) {
             var next = pairs.find(old.replica().right()).filter(half -> half != old);
             if (next.filter(PairHalf::writesToBoth).isPresent()) {
                 return true;
             }
             if (next.isPresent()) {
-                since = System.nanoTime();
-            } else if (System.nanoTime() - since > RESYNC_BEGINS.toNanos()) {
+                since = TimeMark.now();
+            } else if (since.isOlderThan(RESYNC_BEGINS)) {
                 break;
             }
         }

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.belay.input.Mappers;
+import dev.belay.os.TimeMark;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -296,14 +297,14 @@ public final class ApiClient implements AutoCloseable {
             BodyHandler<T> handler)
             throws InterruptedException {
         // Where one ends at once, systemd always has another that has just begun.
-        long last = System.nanoTime() + StartingNode.USUAL.toNanos();
+        var last = TimeMark.after(StartingNode.USUAL);
         for (boolean told = false; ; told = true) {
             var tried = new ArrayList<String>();
             var answer = ask(method, path, content, time, handler, tried);
             if (answer.isPresent()) {
                 return answer.get();
             }
-            if (System.nanoTime() > last || nodes.stream().noneMatch(StartingNode::mayBeAt)) {
+            if (last.hasPassed() || nodes.stream().noneMatch(StartingNode::mayBeAt)) {
                 throw new CliException(
                         "No node is reachable. Tried: " + String.join(", ", tried),
                         "Start a node, or select a running one with --api <url>, $BELAY_API or --lab <name>.");

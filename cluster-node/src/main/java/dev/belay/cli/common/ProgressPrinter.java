@@ -1,6 +1,7 @@
 package dev.belay.cli.common;
 
 import dev.belay.job.Progress;
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -11,7 +12,7 @@ final class ProgressPrinter {
 
     private final Consumer<String> out;
     private @Nullable Progress printed;
-    private long printedAt;
+    private TimeMark printedAt = TimeMark.now();
 
     ProgressPrinter(Consumer<String> out) {
         this.out = out;
@@ -22,9 +23,9 @@ final class ProgressPrinter {
                 || step.percent() != printed.percent()
                 || !step.waitingFor().equals(printed.waitingFor())
                 || (!step.bytes().equals(printed.bytes())
-                        && System.nanoTime() - printedAt > BYTES_INTERVAL.toNanos())) {
+                        && printedAt.isOlderThan(BYTES_INTERVAL))) {
             printed = step;
-            printedAt = System.nanoTime();
+            printedAt = TimeMark.now();
             out.accept(step.summary());
         }
     }

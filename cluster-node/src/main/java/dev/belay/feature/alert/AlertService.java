@@ -17,6 +17,7 @@ import dev.belay.decision.status.Status;
 import dev.belay.feature.status.ClusterObserver;
 import dev.belay.model.ServerName;
 import dev.belay.os.PeriodicTask;
+import dev.belay.os.TimeMark;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
@@ -50,7 +51,7 @@ final class AlertService {
     private final List<AlertOutbox> outboxes;
     private final List<AlertChannel> channels = new ArrayList<>();
     private final List<PeriodicTask> threads = new ArrayList<>();
-    private final long begun = System.nanoTime();
+    private final TimeMark begun = TimeMark.now();
     private boolean knows; // Of the thread only.
     private volatile Alerts alerts;
 
@@ -126,7 +127,7 @@ final class AlertService {
     private void look() {
         if (!knows) {
             // Until it has read the journal, all that it finds would look new or resolved.
-            knows = reader.isCurrent() || System.nanoTime() - begun > ALONE.toNanos();
+            knows = reader.isCurrent() || begun.isOlderThan(ALONE);
             return;
         }
         var seen = ClusterObserver.by(reader);

@@ -3,6 +3,7 @@ package dev.belay.feature.alert;
 import dev.belay.decision.alert.Alert;
 import dev.belay.decision.alert.Resolution;
 import dev.belay.model.ServerName;
+import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
@@ -26,7 +27,7 @@ final class Heartbeat implements AlertChannel {
     private volatile boolean tried;
 
     // Only the channel's thread uses these.
-    private long calledAt;
+    private TimeMark calledAt = TimeMark.now();
     private Optional<WebhookClient.Payload> last = Optional.empty();
 
     /**
@@ -48,14 +49,14 @@ final class Heartbeat implements AlertChannel {
         if (!leads.getAsBoolean()) {
             // Retrying from here could hide that the leader is silent. A failure stays until the
             // next leader has tried.
-            if (last.isEmpty() || System.nanoTime() - calledAt > 2 * interval.toNanos()) {
+            if (last.isEmpty() || calledAt.isOlderThan(interval.multipliedBy(2))) {
                 failure = Optional.empty();
             }
             return;
         }
         var next = Optional.of(payload.get());
-        if (!next.equals(last) || System.nanoTime() - calledAt >= interval.toNanos()) {
-            calledAt = System.nanoTime();
+        if (!next.equals(last) || calledAt.isOlderThan(interval)) {
+            calledAt = TimeMark.now();
             last = next;
             var _ = call();
         }

@@ -7,6 +7,7 @@ import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.feature.NodeContext;
 import dev.belay.os.PeriodicTask;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Waiting;
 import java.time.DateTimeException;
 import java.time.Duration;
@@ -29,7 +30,7 @@ final class BackupReconciler {
     /** The owners for which all servers have listed their snapshots. */
     private final Set<String> scanned = new HashSet<>();
 
-    private long nextScan = System.nanoTime();
+    private TimeMark nextScan = TimeMark.now();
 
     BackupReconciler(NodeContext node, SnapshotRecorder recorder) {
         this.node = node;
@@ -53,8 +54,8 @@ final class BackupReconciler {
         recorder.endAbandoned(isLeader);
         if (isLeader) {
             restartInheritedSchedules();
-            if (System.nanoTime() - nextScan >= 0) {
-                nextScan = System.nanoTime() + RESCAN.toNanos();
+            if (nextScan.hasPassed()) {
+                nextScan = TimeMark.after(RESCAN);
                 owners.all().stream()
                         .filter(owner -> !scanned.contains(owner.id()))
                         .forEach(this::scan);

@@ -1,13 +1,14 @@
 package dev.belay.feature.drill;
 
-import dev.belay.http.Handlers;
 import dev.belay.admin.ClusterReader;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.decision.drill.Drill;
 import dev.belay.decision.drill.DrillStart;
 import dev.belay.entity.Reply;
 import dev.belay.feature.status.ClusterObserver;
+import dev.belay.http.Handlers;
 import dev.belay.model.ServerName;
+import dev.belay.os.TimeMark;
 import dev.belay.server.DrillActor;
 import dev.belay.server.DrillActor.Consent;
 import java.time.Clock;
@@ -15,7 +16,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
@@ -53,12 +53,9 @@ public final class DrillRunner implements Drills {
     private final Clock clock;
     private final Map<ServerName, Watched> last = new ConcurrentHashMap<>();
 
-    /**
-     * @param began by {@link System#nanoTime}
-     */
-    private record Watched(Drill drill, long began) {
+    private record Watched(Drill drill, TimeMark began) {
         private boolean isAfter(Duration time) {
-            return System.nanoTime() - began > time.toNanos();
+            return began.isOlderThan(time);
         }
     }
 
@@ -140,7 +137,7 @@ try { return Handlers.await(servers.ask(server, question)).refusal(); } catch (R
                         clock.instant());
         LOG.warn("drill started: isolating {}", server);
         servers.tell(server, new DrillActor.CutOff());
-        last.put(server, new Watched(drill, System.nanoTime()));
+        last.put(server, new Watched(drill, TimeMark.now()));
 
         return drill;
     }

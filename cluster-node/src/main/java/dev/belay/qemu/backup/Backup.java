@@ -7,6 +7,7 @@ import dev.belay.job.Progress;
 import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLines;
 import dev.belay.job.StepNews;
+import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.QemuImg;
@@ -50,8 +51,8 @@ public final class Backup {
 
     private volatile boolean isPruning;
     private volatile boolean isFinished;
-    private volatile long activeAt = System.nanoTime();
-    private long touchedAt = System.nanoTime();
+    private volatile TimeMark activeAt = TimeMark.now();
+    private TimeMark touchedAt = TimeMark.now();
 
     /** Finds the disks, once the target is known to work. */
     public interface Opener {
@@ -200,7 +201,7 @@ public final class Backup {
             while (!ended.await(1, TimeUnit.SECONDS)) {
                 if (fault.isEmpty()
                         && !isPruning
-                        && System.nanoTime() - activeAt > Tool.STALL_LIMIT.toNanos()) {
+                        && activeAt.isOlderThan(Tool.STALL_LIMIT)) {
                     news.tell(Progress.failed(
                             "No progress for %d minutes. Check that the backup storage is responding."
                                     .formatted(Tool.STALL_LIMIT.toMinutes())));
@@ -217,8 +218,8 @@ public final class Backup {
         if (!fault.isEmpty()) {
             throw new HypervisorException(fault, false);
         }
-        activeAt = System.nanoTime();
-        if (activeAt - touchedAt > TOUCH_INTERVAL.toNanos()) {
+        activeAt = TimeMark.now();
+        if (touchedAt.isOlderThan(TOUCH_INTERVAL)) {
             touchedAt = activeAt;
             writer.touch();
         }

@@ -1,5 +1,6 @@
 package dev.belay.qemu.host;
 
+import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
 import dev.belay.os.Waiting;
 import dev.belay.replica.HypervisorException;
@@ -91,7 +92,7 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
         var stream = process.getInputStream();
         var output = new StringBuilder();
         var lastOutput = Duration.ZERO;
-        long begun = System.nanoTime();
+        var begun = TimeMark.now();
         while (Waiting.millis(100)) {
             boolean hasEnded = !process.isAlive();
             var used =
@@ -108,7 +109,7 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
                 return Optional.empty();
             } else if (failure.find()) {
                 return Optional.of(failure.group());
-            } else if (System.nanoTime() - begun > LIMIT.toNanos()) {
+            } else if (begun.isOlderThan(LIMIT)) {
                 return Optional.of("it did not boot within %d s".formatted(LIMIT.toSeconds()));
             } else if (hasEnded) {
                 return Optional.of(

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.input.Mappers;
+import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -75,17 +76,17 @@ public final class QmpClient implements AutoCloseable {
             QmpListener listener,
             QmpTap tap,
             CompletableFuture<QmpClient> result) {
-        var end = System.nanoTime() + patience.toNanos();
+        var end = TimeMark.after(patience);
         while (true) {
             try {
                 var client = new QmpClient(socket.toString(), open(socket), listener, tap);
                 Thread.ofVirtual().name("qmp-" + socket.getFileName()).start(client::read);
                 client.ready
-                        .orTimeout(Math.max(1, end - System.nanoTime()), TimeUnit.NANOSECONDS)
+                        .orTimeout(end.remaining().toNanos(), TimeUnit.NANOSECONDS)
                         .whenComplete((done, failure) -> client.answer(result, done, failure));
                 return;
             } catch (IOException e) {
-                if (System.nanoTime() > end) {
+                if (end.hasPassed()) {
                     result.completeExceptionally(
                             QmpException.of(
                                     QmpException.Kind.NOT_SENT,
