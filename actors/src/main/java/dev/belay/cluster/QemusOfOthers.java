@@ -33,11 +33,6 @@ public final class QemusOfOthers extends PeerPoller<QemusOfOthers.Stock> impleme
         super(directory, port, ASK, Eviction.NEVER);
     }
 
-    /** Asks the other nodes again and again, until the process ends. */
-    public void start() {
-        task().start();
-    }
-
     @Override
     public boolean areEverywhere(String build) {
         return others().allMatch(other -> other.usable().contains(build));

@@ -28,7 +28,7 @@ public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks, BulkQueu
     /** QEMU and the kernel. */
     static Machine real(NodeSettings settings) {
         var others = new QemusOfOthers(settings.directory(), settings.lifelines().node());
-        others.start();
+        others.task().start();
         var qemu =
                 new QemuHypervisor(
                         withNumericAddress(settings.qemu()), others, DataFolder::neededVersion);
