@@ -151,7 +151,6 @@ public final class ExploreCommand implements Callable<Integer> {
             description = "Replay a trace, given inline or as a file, and print each step.")
     private String replay = "";
 
-    @SuppressWarnings("NullAway.Init") // by picocli
     @CommandLine.Spec
     private CommandLine.Model.CommandSpec spec;
 

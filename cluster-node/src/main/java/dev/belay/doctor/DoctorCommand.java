@@ -38,7 +38,6 @@ public final class DoctorCommand implements Callable<Integer> {
     private static final Examination EXAMINATION = new Examination(Duration.ofSeconds(2), 4);
 
     @Spec
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private CommandSpec spec;
 
     @Option(

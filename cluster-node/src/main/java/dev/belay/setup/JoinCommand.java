@@ -42,7 +42,6 @@ public final class JoinCommand implements Callable<Integer> {
     private static final Duration SOON = Duration.ofSeconds(20);
 
     @Spec
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private CommandSpec spec;
 
     @Parameters(

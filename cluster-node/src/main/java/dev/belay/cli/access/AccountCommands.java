@@ -184,7 +184,6 @@ public final class AccountCommands {
     public static final class TokenCommand extends ApiCommand {
 
         @Spec
-        @SuppressWarnings("NullAway.Init") // picocli sets it
         private CommandSpec spec;
 
         public TokenCommand(Environment environment) {

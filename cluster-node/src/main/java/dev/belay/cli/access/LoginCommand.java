@@ -49,7 +49,6 @@ public final class LoginCommand implements Callable<Integer> {
     private final Logins logins;
 
     @Spec
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private CommandSpec spec;
 
     @Mixin private final Access access;

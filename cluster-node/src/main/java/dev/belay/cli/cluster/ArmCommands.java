@@ -26,7 +26,6 @@ public final class ArmCommands {
     public static final class Disarm extends ApiCommand implements Callable<Integer> {
 
         @Spec
-        @SuppressWarnings("NullAway.Init") // picocli sets it
         private CommandSpec spec;
 
         @Option(

@@ -33,7 +33,6 @@ public final class Target {
     private final Environment environment;
 
     @Spec(Spec.Target.MIXEE)
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private CommandSpec spec;
 
     @Option(

@@ -39,7 +39,6 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
     private static final Duration PATIENCE = Duration.ofMinutes(5);
 
     @Spec
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private CommandSpec spec;
 
     @Parameters(arity = "0..1", paramLabel = "<server>", description = "Server name")

@@ -162,7 +162,6 @@ final class SnapshotCommands {
         private boolean undo;
 
         @Spec
-        @SuppressWarnings("NullAway.Init") // picocli sets it
         private CommandSpec command;
 
         @Option(

@@ -12,7 +12,6 @@ import picocli.CommandLine.Parameters;
 final class VmAddressesCommand extends VmSubcommand {
 
     @Parameters(paramLabel = "<name>", description = "VM name")
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private String name;
 
     @Override

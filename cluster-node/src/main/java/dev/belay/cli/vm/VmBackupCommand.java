@@ -37,7 +37,6 @@ final class VmBackupCommand extends VmSubcommand {
     private static final int NOT_VERIFIED = 3;
 
     @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private String name;
 
     // Not a subcommand, because a VM may be named "verify".
@@ -95,7 +94,6 @@ final class VmBackupCommand extends VmSubcommand {
     private Optional<String> at = Optional.empty();
 
     @Spec
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private CommandSpec spec;
 
     @Override

@@ -27,7 +27,6 @@ import picocli.CommandLine.Spec;
 final class VmChangeCommand extends VmSubcommand {
 
     @Spec
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private CommandSpec spec;
 
     @Parameters(

@@ -37,7 +37,6 @@ final class VmRestoreCommand extends VmSubcommand {
             paramLabel = "<directory>",
             description =
                     "Backup directory. The path must be the same on this machine and on the VM's servers")
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private Path folder;
 
     @Option(

@@ -26,7 +26,6 @@ final class VmScreenCommand extends VmSubcommand {
     private static final int MOST_WAITING = 8;
 
     @Parameters(paramLabel = "<name>", description = "VM name")
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private String name;
 
     @Option(

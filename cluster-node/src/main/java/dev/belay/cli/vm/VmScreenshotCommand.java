@@ -16,14 +16,12 @@ import picocli.CommandLine.Parameters;
 final class VmScreenshotCommand extends VmSubcommand {
 
     @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private String name;
 
     @Parameters(
             index = "1",
             paramLabel = "<file>",
             description = "Output file (PNG). Overwritten if it exists")
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private Path file;
 
     @Override

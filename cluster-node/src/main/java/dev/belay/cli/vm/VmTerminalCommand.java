@@ -24,7 +24,6 @@ final class VmTerminalCommand extends VmSubcommand {
     private static final int END = 0x1d;
 
     @Parameters(paramLabel = "<name>", description = "VM name")
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private String name;
 
     @Override
