@@ -118,10 +118,6 @@ public final class NodeSettings {
                 : Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
     }
 
-    public Config config() {
-        return config;
-    }
-
     public Duration duration(String key) {
         return config.getDuration("belay." + key);
     }

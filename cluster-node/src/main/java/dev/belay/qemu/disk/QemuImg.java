@@ -51,16 +51,6 @@ public final class QemuImg {
         return Math.max(image, disk.sizeMiB() * MIB);
     }
 
-    /** Returns the size in bytes of a raw file or NBD export. */
-    public long rawSize(String disk, String image) {
-        return told(
-                        new DiskSpec(disk, DiskKind.MIRRORED, Optional.empty(), "raw", 0),
-                        image,
-                        "info")
-                .path("virtual-size")
-                .asLong();
-    }
-
     /** Bytes that a leg takes of this server's disk. */
     long used(String disk, Path leg) {
         var raw = new DiskSpec(disk, DiskKind.MIRRORED, Optional.empty(), "raw", 0);
