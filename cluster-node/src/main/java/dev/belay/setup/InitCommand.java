@@ -25,7 +25,6 @@ import picocli.CommandLine.Spec;
         })
 public final class InitCommand implements Callable<Integer> {
     @Spec
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private CommandSpec spec;
 
     @Mixin private final MachineOptions machine;

@@ -33,7 +33,6 @@ final class VmImportCommand extends VmSubcommand {
             paramLabel = "<path>",
             description =
                     "On the queried server: a Hyper-V export directory, or an .xva, .ova, .ovf, .vmx, Proxmox .conf or libvirt .xml file")
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private Path path;
 
     @Option(names = "--print", description = "Show the VM file, and copy nothing")

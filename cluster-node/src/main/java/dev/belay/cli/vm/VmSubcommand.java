@@ -8,7 +8,6 @@ import picocli.CommandLine.ParentCommand;
 /** A subcommand of {@code belay vm} that has its own class. {@link VmCommand} lists them. */
 abstract class VmSubcommand implements Callable<Integer> {
     @ParentCommand
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private VmCommand vm;
 
     final Optional<String> takeName() {

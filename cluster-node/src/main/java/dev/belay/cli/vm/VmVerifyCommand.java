@@ -21,7 +21,6 @@ import picocli.CommandLine.Parameters;
         mixinStandardHelpOptions = true)
 final class VmVerifyCommand extends VmSubcommand {
     @Parameters(paramLabel = "<name>", description = "VM name")
-    @SuppressWarnings("NullAway.Init") // picocli sets it
     private String name;
 
     @Option(
