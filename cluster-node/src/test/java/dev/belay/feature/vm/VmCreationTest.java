@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.VmInput;
 import dev.belay.http.FakeAdmin;
 import dev.belay.http.TestNode;
+import dev.belay.model.WireNames;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
@@ -66,7 +67,7 @@ class VmCreationTest {
         assertThat(answer.body()).hasSize(2);
         assertThat(answer.body().findValuesAsText("state")).containsOnly("Running");
         assertThat(node.admin.requests)
-                .extracting(request -> request.getClass().getSimpleName())
+                .extracting(request -> WireNames.of(request.getClass()))
                 .containsExactly("Create", "Create", "Start", "Start");
     }
 
