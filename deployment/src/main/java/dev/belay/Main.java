@@ -26,10 +26,10 @@ public final class Main {
         // together.
         if (words.length > 0 && words[0].equals("node")) {
             if (Runtime.getRuntime().availableProcessors() == 1) {
-// API handlers can occupy one carrier thread, and the cluster log needs another.
-System.setProperty("jdk.virtualThreadScheduler.parallelism", "2");
-}
-// Supervisors write just these words, which need no parser either.
+                // API handlers can occupy one carrier thread, and the cluster log needs another.
+                System.setProperty("jdk.virtualThreadScheduler.parallelism", "2");
+            }
+            // Supervisors write just these words, which need no parser either.
             if (words.length == 3 && words[1].equals("--config")) {
                 System.exit(NodeCommand.run(Path.of(words[2])));
             }

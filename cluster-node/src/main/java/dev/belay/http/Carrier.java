@@ -12,7 +12,9 @@ import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Carries wishes to entities, and says honestly when it does not know what became of one. Blocks. */
+/**
+ * Carries wishes to entities, and says honestly when it does not know what became of one. Blocks.
+ */
 public record Carrier(Duration patience) {
     private static final Logger log = LoggerFactory.getLogger(Carrier.class);
 
@@ -35,17 +37,17 @@ public record Carrier(Duration patience) {
     }
 
     private <S> S told(
-            Wish wish,
-            Supplier<Reply<S>> answer,
-            Function<Reply.Refused<S>, Problem> refused) {
-Reply<S> outcome;
-try { outcome = answer.get(); } catch (RuntimeException e) {
-log.warn("{} -> outcome unknown", wish.what(), e);
-throw new ProblemException(unknown(wish, e));
-}
-log.info("{} -> {}", wish.what(), outcome instanceof Reply.Done ? "done" : outcome);
-return done(outcome, refused);
-}
+            Wish wish, Supplier<Reply<S>> answer, Function<Reply.Refused<S>, Problem> refused) {
+        Reply<S> outcome;
+        try {
+            outcome = answer.get();
+        } catch (RuntimeException e) {
+            log.warn("{} -> outcome unknown", wish.what(), e);
+            throw new ProblemException(unknown(wish, e));
+        }
+        log.info("{} -> {}", wish.what(), outcome instanceof Reply.Done ? "done" : outcome);
+        return done(outcome, refused);
+    }
 
     /**
      * The same, for a wish whose success can be seen. If no answer came within a third of the
@@ -84,13 +86,17 @@ return done(outcome, refused);
     }
 
     public <T> T within(CompletionStage<T> stage) {
-return Handlers.await(stage, patience);
-}
+        return Handlers.await(stage, patience);
+    }
 
-/** Like {@link #within}, but reports every failure as {@code not-answering}. */
-public <T> T answered(CompletionStage<T> question) {
-try { return within(question); } catch (RuntimeException e) { throw new ProblemException(Faults.notAnswering(e)); }
-}
+    /** Like {@link #within}, but reports every failure as {@code not-answering}. */
+    public <T> T answered(CompletionStage<T> question) {
+        try {
+            return within(question);
+        } catch (RuntimeException e) {
+            throw new ProblemException(Faults.notAnswering(e));
+        }
+    }
 
     private Problem unknown(Wish wish, Throwable thrown) {
         return new Problem(

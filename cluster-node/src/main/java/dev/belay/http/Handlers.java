@@ -35,9 +35,12 @@ public final class Handlers {
     /** Starts a handler, or fails at the limit: a queued change could outlive its client. */
     public <T> CompletableFuture<T> submit(Supplier<T> handler) {
         if (!slots.tryAcquire()) {
-            return CompletableFuture.failedFuture(new ProblemException(Problem.Code.TOO_MANY_REQUESTS,
-                "This node is already handling %d requests. Nothing was changed.".formatted(MAX_CONCURRENT),
-                "Try again in a few seconds, or use another node."));
+            return CompletableFuture.failedFuture(
+                    new ProblemException(
+                            Problem.Code.TOO_MANY_REQUESTS,
+                            "This node is already handling %d requests. Nothing was changed."
+                                    .formatted(MAX_CONCURRENT),
+                            "Try again in a few seconds, or use another node."));
         }
         return spawn(handler).whenComplete((_, _) -> slots.release());
     }
@@ -61,11 +64,13 @@ public final class Handlers {
     /** Stops waiting after the timeout, and leaves the stage itself running. */
     public static <T> T await(CompletionStage<T> stage, Duration timeout) {
         return await(withTimeout(stage, timeout));
-}
+    }
 
-/** Starts a timeout now, for a stage that is awaited later. */
-public static <T> CompletionStage<T> withTimeout(CompletionStage<T> stage, Duration timeout) {
-return stage.toCompletableFuture().copy().orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS);
+    /** Starts a timeout now, for a stage that is awaited later. */
+    public static <T> CompletionStage<T> withTimeout(CompletionStage<T> stage, Duration timeout) {
+        return stage.toCompletableFuture()
+                .copy()
+                .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     /** Returns false if the condition does not become true in time. */
@@ -95,10 +100,11 @@ return stage.toCompletableFuture().copy().orTimeout(timeout.toMillis(), TimeUnit
         var outcomes = new ArrayList<CompletableFuture<B>>();
         for (var item : items) {
             var started = new CompletableFuture<Boolean>();
-            outcomes.add(start(() -> {
-                started.complete(true);
-                return work.apply(item);
-            }));
+            outcomes.add(
+                    start(() -> {
+                        started.complete(true);
+                        return work.apply(item);
+                    }));
             await(started);
         }
         outcomes.forEach(outcome -> await(outcome.handle((_, _) -> true)));
@@ -106,14 +112,16 @@ return stage.toCompletableFuture().copy().orTimeout(timeout.toMillis(), TimeUnit
     }
 
     private <T> CompletableFuture<T> spawn(Supplier<T> work) {
-        return CompletableFuture.supplyAsync(() -> {
-            resume();
-            try {
-                return ScopedValue.where(CURRENT, this).call(work::get);
-            } finally {
-                PERMIT.release();
-            }
-        }, Thread.ofVirtual().name("handler")::start);
+        return CompletableFuture.supplyAsync(
+                () -> {
+                    resume();
+                    try {
+                        return ScopedValue.where(CURRENT, this).call(work::get);
+                    } finally {
+                        PERMIT.release();
+                    }
+                },
+                Thread.ofVirtual().name("handler")::start);
     }
 
     private void resume() {

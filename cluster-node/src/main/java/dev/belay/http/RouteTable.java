@@ -14,7 +14,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -41,9 +40,9 @@ public final class RouteTable extends AllDirectives {
     private static final List<Operation> OPERATIONS = read();
 
     private final Map<String, Function<HttpRequest, Route>> handlers = new HashMap<>();
-private final Handlers reads = new Handlers();
-private final Handlers changes = new Handlers();
-private final Handlers unauthenticated = new Handlers();
+    private final Handlers reads = new Handlers();
+    private final Handlers changes = new Handlers();
+    private final Handlers unauthenticated = new Handlers();
 
     /**
      * One operation of the OpenAPI document.
@@ -97,27 +96,33 @@ private final Handlers unauthenticated = new Handlers();
     }
 
     /** Adds a handler that may block. See {@link Handlers}. */
-public void on(
-            String operationId, Function<HttpRequest, HttpResponse> handler) {
-var operation = operation(operationId);
-var group = operation.isForAnybody() ? unauthenticated : operation.method().equals(HttpMethods.GET) ? reads : changes;
-onStream(operationId, request -> {
-Supplier<HttpResponse> work = () -> handler.apply(request);
-// An upload can take hours, and has a limit of its own.
-var response = operationId.equals(HttpApi.UPLOAD) ? Handlers.start(work) : group.submit(work);
-return completeWithFuture(response.exceptionally(thrown -> HttpApi.answer(request, thrown)));
-});
-}
+    public void on(String operationId, Function<HttpRequest, HttpResponse> handler) {
+        var operation = operation(operationId);
+        var group =
+                operation.isForAnybody()
+                        ? unauthenticated
+                        : operation.method().equals(HttpMethods.GET) ? reads : changes;
+        onStream(
+                operationId,
+                request -> {
+                    Supplier<HttpResponse> work = () -> handler.apply(request);
+                    // An upload can take hours, and has a limit of its own.
+                    var response =
+                            operationId.equals(HttpApi.UPLOAD)
+                                    ? Handlers.start(work)
+                                    : group.submit(work);
+                    return completeWithFuture(
+                            response.exceptionally(thrown -> HttpApi.answer(request, thrown)));
+                });
+    }
 
-/** Adds a handler that never blocks, and that must answer however busy the others are. */
-public void onImmediate(String operationId, Function<HttpRequest, HttpResponse> handler) {
-onStream(operationId, request -> complete(handler.apply(request)));
-}
+    /** Adds a handler that never blocks, and that must answer however busy the others are. */
+    public void onImmediate(String operationId, Function<HttpRequest, HttpResponse> handler) {
+        onStream(operationId, request -> complete(handler.apply(request)));
+    }
 
     /** Adds a handler that gets the {@code {name}} in the path. */
-    public void onNamed(
-            String operationId,
-            BiFunction<String, HttpRequest, HttpResponse> handler) {
+    public void onNamed(String operationId, BiFunction<String, HttpRequest, HttpResponse> handler) {
         on(operationId, request -> handler.apply(name(request), request));
     }
 
@@ -182,10 +187,15 @@ onStream(operationId, request -> complete(handler.apply(request)));
     }
 
     private static Operation operation(String id) {
-return OPERATIONS.stream().filter(operation -> operation.id().equals(id)).findFirst().orElseThrow(() -> new IllegalStateException("openapi.yaml has no operation " + id + " with an x-role"));
-}
+        return OPERATIONS.stream()
+                .filter(operation -> operation.id().equals(id))
+                .findFirst()
+                .orElseThrow(() ->
+                        new IllegalStateException(
+                                "openapi.yaml has no operation " + id + " with an x-role"));
+    }
 
-private static Operation operation(String path, String method, JsonNode described) {
+    private static Operation operation(String path, String method, JsonNode described) {
         var role = described.path("x-role").asText();
         return new Operation(
                 described.path("operationId").asText(),

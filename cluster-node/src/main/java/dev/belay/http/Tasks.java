@@ -10,7 +10,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.http.javadsl.model.AttributeKey;
@@ -177,14 +176,15 @@ public final class Tasks {
      * that is the error. The function may block.
      */
     public static Source<Progress, ?> then(
-            Source<Progress, ?> first,
-            Function<Progress, Source<Progress, ?>> second) {
+            Source<Progress, ?> first, Function<Progress, Source<Progress, ?>> second) {
         return first.flatMapConcat(step -> {
             if (!step.done()) {
                 return Source.single(step);
             }
             var warning = Source.from(step.warning().map(Progress::ofWarning).stream().toList());
-            var next = Handlers.<Source<Progress, ?>>start(() -> second.apply(step)).exceptionally(Tasks::error);
+            var next =
+                    Handlers.<Source<Progress, ?>>start(() -> second.apply(step))
+                            .exceptionally(Tasks::error);
             return warning.concat(
                     Source.completionStage(next)
                             .flatMapConcat(lines ->

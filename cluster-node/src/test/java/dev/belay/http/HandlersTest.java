@@ -21,10 +21,14 @@ class HandlersTest {
 
     @Test
     void fullGroupRejectsRequestsUntilHandlersEndEvenByFailing() {
-        var waiting = Stream.generate(() -> handlers.submit(() -> Handlers.await(signal))).limit(Handlers.MAX_CONCURRENT).toList();
+        var waiting =
+                Stream.generate(() -> handlers.submit(() -> Handlers.await(signal)))
+                        .limit(Handlers.MAX_CONCURRENT)
+                        .toList();
 
         var rejection = catchThrowable(handlers.submit(() -> true)::join);
-        assertThat(Faults.problem(rejection, "test").code()).isEqualTo(Problem.Code.TOO_MANY_REQUESTS);
+        assertThat(Faults.problem(rejection, "test").code())
+                .isEqualTo(Problem.Code.TOO_MANY_REQUESTS);
         assertThat(new Handlers().submit(() -> true).join()).isTrue();
 
         signal.completeExceptionally(new IllegalStateException("failed"));
@@ -38,14 +42,19 @@ class HandlersTest {
         var isDone = new AtomicBoolean();
         try {
             for (int i = 0; i < Runtime.getRuntime().availableProcessors(); i++) {
-                var _ = new Handlers().submit(() -> {
-                    signal.complete(true);
-                    while (!isDone.get()) { Thread.onSpinWait(); }
-                    return true;
-                });
+                var _ =
+                        new Handlers()
+                                .submit(() -> {
+                                    signal.complete(true);
+                                    while (!isDone.get()) {
+                                        Thread.onSpinWait();
+                                    }
+                                    return true;
+                                });
             }
             signal.join();
-            assertThat(CompletableFuture.runAsync(() -> {}, Thread::startVirtualThread)).succeedsWithin(Duration.ofSeconds(20));
+            assertThat(CompletableFuture.runAsync(() -> {}, Thread::startVirtualThread))
+                    .succeedsWithin(Duration.ofSeconds(20));
         } finally {
             isDone.set(true);
         }
@@ -53,20 +62,32 @@ class HandlersTest {
 
     @Test
     void handlerThatBlocksOutsideAwaitDoesNotStallOthers() {
-        assertThat(Handlers.map(List.of(1, 2), item -> item == 1 ? signal.join() : signal.complete(true))).containsExactly(true, true);
+        assertThat(
+                        Handlers.map(
+                                List.of(1, 2),
+                                item -> item == 1 ? signal.join() : signal.complete(true)))
+                .containsExactly(true, true);
     }
 
     @Test
     void mapRunsInParallelAndThrowsTheFirstItemsFailure() {
-        assertThatThrownBy(() -> Handlers.map(List.of(1, 2), item -> {
-            var _ = item == 1 ? Handlers.await(signal) : signal.complete(true);
-            throw new IllegalStateException("item " + item);
-        })).hasMessage("item 1");
+        assertThatThrownBy(() ->
+                        Handlers.map(
+                                List.of(1, 2),
+                                item -> {
+                                    var _ =
+                                            item == 1
+                                                    ? Handlers.await(signal)
+                                                    : signal.complete(true);
+                                    throw new IllegalStateException("item " + item);
+                                }))
+                .hasMessage("item 1");
     }
 
     @Test
     void timeoutLeavesTheAwaitedStageRunning() {
-        assertThatThrownBy(() -> Handlers.await(signal, Duration.ZERO)).hasCauseInstanceOf(TimeoutException.class);
+        assertThatThrownBy(() -> Handlers.await(signal, Duration.ZERO))
+                .hasCauseInstanceOf(TimeoutException.class);
         assertThat(signal).isNotDone();
     }
 }

@@ -64,21 +64,27 @@ class LimitsTest {
     }
 
     @Test
-void healthIsAnsweredWhileAHandlerComputes() {
-try (var node = new TestNode()) {
-// Loads the classes first, so that other tests' handlers are held up only briefly.
-node.get("/api/v1/health/ready");
-var status = Handlers.start(() -> {
-var answer = CompletableFuture.supplyAsync(() -> node.get("/api/v1/health/ready"), Thread.ofPlatform()::start);
-while (!answer.isDone()) { Thread.onSpinWait(); }
-return answer.join().status();
-});
-assertThat(status.join()).isEqualTo(200);
-}
-}
+    void healthIsAnsweredWhileAHandlerComputes() {
+        try (var node = new TestNode()) {
+            // Loads the classes first, so that other tests' handlers are held up only briefly.
+            node.get("/api/v1/health/ready");
+            var status =
+                    Handlers.start(() -> {
+                        var answer =
+                                CompletableFuture.supplyAsync(
+                                        () -> node.get("/api/v1/health/ready"),
+                                        Thread.ofPlatform()::start);
+                        while (!answer.isDone()) {
+                            Thread.onSpinWait();
+                        }
+                        return answer.join().status();
+                    });
+            assertThat(status.join()).isEqualTo(200);
+        }
+    }
 
-@Test
-void requestsComeBackWithTime() {
+    @Test
+    void requestsComeBackWithTime() {
         var clock = new AtomicLong();
         var rate = new RequestRate(new Limits.Rate(10, 2), clock::get);
         assertThat(rate.admitsOneMore()).isTrue();

@@ -3,7 +3,6 @@ package dev.belay.http;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 /** A node does not start unless its handlers are exactly the operations of the OpenAPI document. */

@@ -25,7 +25,6 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -127,35 +126,36 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                                 new AccessInput.AddUser(
                                         name(fields), may(fields), Secrets.ofInvitation(word)));
         carry(Caller.of(request), "add user " + wish.name(), "/api/v1/users", wish);
-return Answers.json(
-                                201,
-                                new InvitationView(
-                                        wish.name(),
-                                        wish.may().role(),
-                                        wish.may().vms(),
-                                        word + fingerprint(),
-                                        ownApi(),
-                                        Instant.now().plus(AccessLife.INVITATION_LASTS)));
+        return Answers.json(
+                201,
+                new InvitationView(
+                        wish.name(),
+                        wish.may().role(),
+                        wish.may().vms(),
+                        word + fingerprint(),
+                        ownApi(),
+                        Instant.now().plus(AccessLife.INVITATION_LASTS)));
     }
 
     private HttpResponse resetPassword(String name, HttpRequest request) {
         Query.of(request);
         var word = Secrets.invitation();
-        var accounts = carry(
+        var accounts =
+                carry(
                         Caller.of(request),
                         "reset the password of " + Fields.shown(name),
                         "/api/v1/users",
                         new AccessInput.ResetPassword(name, Secrets.ofInvitation(word)));
-var may = accounts.user(name).orElseThrow().may();
-return Answers.json(
-                                200,
-                                new InvitationView(
-                                        name,
-                                        may.role(),
-                                        may.vms(),
-                                        word + fingerprint(),
-                                        ownApi(),
-                                        Instant.now().plus(AccessLife.INVITATION_LASTS)));
+        var may = accounts.user(name).orElseThrow().may();
+        return Answers.json(
+                200,
+                new InvitationView(
+                        name,
+                        may.role(),
+                        may.vms(),
+                        word + fingerprint(),
+                        ownApi(),
+                        Instant.now().plus(AccessLife.INVITATION_LASTS)));
     }
 
     private HttpResponse issueToken(HttpRequest request) {
@@ -177,34 +177,34 @@ return Answers.json(
                                                         Optional.empty())),
                                         Secrets.secret(word)));
         carry(Caller.of(request), "create token " + wish.name(), "/api/v1/tokens", wish);
-return Answers.json(
-                                201,
-                                new NewToken(
-                                        wish.name(),
-                                        wish.may().role(),
-                                        wish.may().vms(),
-                                        word,
-                                        Instant.now().plus(wish.length())));
+        return Answers.json(
+                201,
+                new NewToken(
+                        wish.name(),
+                        wish.may().role(),
+                        wish.may().vms(),
+                        word,
+                        Instant.now().plus(wish.length())));
     }
 
     private HttpResponse removeUser(String name, HttpRequest request) {
         Query.of(request);
         carry(
-                        Caller.of(request),
-                        "remove user " + Fields.shown(name),
-                        "/api/v1/users",
-                        new AccessInput.RemoveUser(name));
-return Answers.json(200, Map.of("removed", name));
+                Caller.of(request),
+                "remove user " + Fields.shown(name),
+                "/api/v1/users",
+                new AccessInput.RemoveUser(name));
+        return Answers.json(200, Map.of("removed", name));
     }
 
     private HttpResponse removeToken(String name, HttpRequest request) {
         Query.of(request);
         carry(
-                        Caller.of(request),
-                        "remove token " + Fields.shown(name),
-                        "/api/v1/tokens",
-                        new AccessInput.RemoveToken(name));
-return Answers.json(200, Map.of("removed", name));
+                Caller.of(request),
+                "remove token " + Fields.shown(name),
+                "/api/v1/tokens",
+                new AccessInput.RemoveToken(name));
+        return Answers.json(200, Map.of("removed", name));
     }
 
     private static String name(Fields fields) {
@@ -261,8 +261,7 @@ return Answers.json(200, Map.of("removed", name));
                 .orElse("");
     }
 
-    private Accounts carry(
-            Caller caller, String what, String look, AccessInput wish) {
+    private Accounts carry(Caller caller, String what, String look, AccessInput wish) {
         if (caller.equals(Caller.ANYBODY.at(caller.from()))) {
             throw new ProblemException(
                     Caller.forbidden(

@@ -18,8 +18,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
@@ -92,7 +90,7 @@ public final class AccountCache implements AccountStore {
                                     .orElse("This node has just started. Try again in a moment")));
         }
         var reply = node.entities().request(Singletons.ACCOUNTS, request, Optional.of(by));
-return Handlers.start(() -> onceKnown(Handlers.await(reply)));
+        return Handlers.start(() -> onceKnown(Handlers.await(reply)));
     }
 
     /**
@@ -100,9 +98,11 @@ return Handlers.start(() -> onceKnown(Handlers.await(reply)));
      * a stranger with the next request. A node that was cut off meanwhile gives up.
      */
     private Reply<Accounts> onceKnown(Reply<Accounts> reply) {
-if (reply instanceof Reply.Done<Accounts>(var stored)) { Handlers.until(CATCH_UP, () -> accounts().changes() >= stored.changes()); }
-return reply;
-}
+        if (reply instanceof Reply.Done<Accounts>(var stored)) {
+            Handlers.until(CATCH_UP, () -> accounts().changes() >= stored.changes());
+        }
+        return reply;
+    }
 
     void look() {
         if (!ready && canBe()) {

@@ -6,7 +6,6 @@ import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Accounts.User;
 import dev.belay.decision.access.Asked;
-import dev.belay.decision.access.RevokedSessions;
 import dev.belay.decision.access.RevokedSessions.RevokeSession;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.Secret;
@@ -30,8 +29,6 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpHeader;
@@ -49,8 +46,6 @@ public final class SessionResource implements Resource {
 
     /** Leaves room for the whole line that {@code belay user add} prints. */
     private static final int LONGEST_INVITATION = 500;
-
-    
 
     private final AccountStore store;
     private final ClusterReader reader;
@@ -150,11 +145,13 @@ public final class SessionResource implements Resource {
             throw new ProblemException(Authenticator.notYet());
         }
         var word = Secrets.token();
-        var accounts = attempt.invitation()
-                .map(invitation -> choose(attempt, invitation, Authenticator.from(request), word))
-                .orElseGet(() -> logIn(attempt, Authenticator.from(request), word));
-var bearer = accounts.bearer(Secrets.secret(word), Instant.now());
-return opened(Caller.of(bearer.orElseThrow()), Optional.of(word));
+        var accounts =
+                attempt.invitation()
+                        .map(invitation ->
+                                choose(attempt, invitation, Authenticator.from(request), word))
+                        .orElseGet(() -> logIn(attempt, Authenticator.from(request), word));
+        var bearer = accounts.bearer(Secrets.secret(word), Instant.now());
+        return opened(Caller.of(bearer.orElseThrow()), Optional.of(word));
     }
 
     private static Attempt attempt(Fields fields) {
@@ -177,8 +174,7 @@ return opened(Caller.of(bearer.orElseThrow()), Optional.of(word));
                 fields.text("from", MOST).orElse("browser"));
     }
 
-    private Accounts choose(
-            Attempt attempt, String invitation, String address, String word) {
+    private Accounts choose(Attempt attempt, String invitation, String address, String word) {
         var secret = Secrets.ofInvitation(invitation);
         var user = store.accounts().invited(secret, Instant.now());
         if (user.isEmpty()) {
@@ -188,17 +184,17 @@ return opened(Caller.of(bearer.orElseThrow()), Optional.of(word));
                     "If you have already set a password, log in with it. Otherwise, ask an admin for a new code: belay user add.");
         }
         var password = Passwords.hashed(attempt.password(), reader.version());
-return carry(
-                                user.get().name(),
-                                address,
-                                new AccessInput.ChoosePassword(
-                                        secret, password, attempt.from(), Secrets.secret(word)));
+        return carry(
+                user.get().name(),
+                address,
+                new AccessInput.ChoosePassword(
+                        secret, password, attempt.from(), Secrets.secret(word)));
     }
 
     private Accounts logIn(Attempt attempt, String address, String word) {
         var name = attempt.name().orElseThrow();
         var kept = checked(name, address, attempt.password());
-return carry(name, address, logIn(name, kept, attempt, word));
+        return carry(name, address, logIn(name, kept, attempt, word));
     }
 
     private record Change(String password, String newPassword) {}
@@ -246,13 +242,12 @@ return carry(name, address, logIn(name, kept, attempt, word));
                                 .or(() -> of(request))
                                 .orElse(""));
         var old = checked(caller.name(), address, change.password());
-var hash = Passwords.hashed(change.newPassword(), reader.version());
-carry(
-                                                caller.name(),
-                                                address,
-                                                new AccessInput.ChangePassword(
-                                                        caller.name(), old, hash, word));
-return Answers.json(200, view(caller));
+        var hash = Passwords.hashed(change.newPassword(), reader.version());
+        carry(
+                caller.name(),
+                address,
+                new AccessInput.ChangePassword(caller.name(), old, hash, word));
+        return Answers.json(200, view(caller));
     }
 
     /** Returns the stored hash if the password is right. */
@@ -267,18 +262,17 @@ return Answers.json(200, view(caller));
         var user = store.accounts().user(name);
         var kept = user.flatMap(User::password);
         if (!compared(name, address, password, kept)) {
-                        guesses.wrong(name, user.isPresent(), address);
-                        throw new ProblemException(
-                                Code.UNAUTHORIZED,
-                                "Incorrect user name or password. Nothing was changed.",
-                                "Try again. If you have not set a password yet, choose \"Use an invitation code\" in the web console. An admin can look up user names: belay user list.");
-                    }
-                    guesses.right(name, address);
-                    return kept.orElseThrow();
+            guesses.wrong(name, user.isPresent(), address);
+            throw new ProblemException(
+                    Code.UNAUTHORIZED,
+                    "Incorrect user name or password. Nothing was changed.",
+                    "Try again. If you have not set a password yet, choose \"Use an invitation code\" in the web console. An admin can look up user names: belay user list.");
+        }
+        guesses.right(name, address);
+        return kept.orElseThrow();
     }
 
-    private boolean compared(
-            String name, String address, String password, Optional<Secret> kept) {
+    private boolean compared(String name, String address, String password, Optional<Secret> kept) {
         try {
             return Passwords.isRight(password, kept);
         } catch (ProblemException e) {
@@ -305,10 +299,7 @@ return Answers.json(200, view(caller));
 
     private HttpResponse opened(Caller caller, Optional<String> word) {
         return Answers.json(200, view(caller))
-                        .addHeaders(
-                                word.map(this::cookie).stream()
-                                        .map(HttpHeader.class::cast)
-                                        .toList());
+                .addHeaders(word.map(this::cookie).stream().map(HttpHeader.class::cast).toList());
     }
 
     private HttpHeader cookie(String session) {
@@ -331,25 +322,24 @@ return Answers.json(200, view(caller));
                         .or(() -> of(request).filter(_ -> session.isEmpty()))
                         .filter(_ -> store.accounts().areUsed());
         session.filter(store.tokenSessions()::isActive).ifPresent(active -> revoke(caller, active));
-login.ifPresent(it -> logOut(caller, it));
-return Answers.json(200, Map.of("open", false))
-                                .addHeader(
-                                        RawHeader.create(
-                                                "Set-Cookie",
-                                                Gate.COOKIE
-                                                        + "=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict"));
+        login.ifPresent(it -> logOut(caller, it));
+        return Answers.json(200, Map.of("open", false))
+                .addHeader(
+                        RawHeader.create(
+                                "Set-Cookie",
+                                Gate.COOKIE + "=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict"));
     }
 
     private void revoke(Caller caller, TokenSession session) {
         var outcome = "The session has ended on this node, which keeps trying to inform the others";
- carrier.carry(
+        carrier.carry(
                 new Carrier.Wish("logout", "/api/v1/session", outcome, true),
                 store.tokenSessions().revoke(session, caller.asksFor(RevokeSession.class)),
                 Carrier.conflict(outcome + "."));
     }
 
     private void logOut(Caller caller, String word) {
- carry(caller.name(), caller.from(), new AccessInput.LogOut(Secrets.secret(word)));
+        carry(caller.name(), caller.from(), new AccessInput.LogOut(Secrets.secret(word)));
     }
 
     /** What this request has of it. */

@@ -23,8 +23,6 @@ import dev.belay.job.ProgressJob;
 import dev.belay.model.VmName;
 import java.io.IOException;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
@@ -84,10 +82,10 @@ record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Re
                     throw conflict(Carrier.sentence(why), "Finish the update first.");
                 });
         return start(
-                        request,
-                        (dryRun ? "Check " : "Adopt ") + Fields.shown(wish.domain()),
-                        Optional.empty(),
-                        job -> new Adoption(job, wish).run());
+                request,
+                (dryRun ? "Check " : "Adopt ") + Fields.shown(wish.domain()),
+                Optional.empty(),
+                job -> new Adoption(job, wish).run());
     }
 
     private static String diskChoice(String text) {
@@ -105,25 +103,24 @@ record AdoptionResource(ApiContext api, Optional<Staging> staging) implements Re
         String run(Job job, Vm vm) throws IOException;
     }
 
-    private HttpResponse onAdopted(
-            String name, HttpRequest request, String verb, VmWork work) {
+    private HttpResponse onAdopted(String name, HttpRequest request, String verb, VmWork work) {
         Query.of(request);
         var vm = VmResource.find(api, VmResource.name(name));
-if (vm.vm().spec().adopted().isEmpty()) {
-                        throw conflict(
-                                "VM '%s' was not adopted from libvirt.".formatted(name),
-                                "Use belay vm change or belay vm delete.");
-                    }
-                    if (!(vm instanceof VmState.Stopped)) {
-                        throw conflict(
-                                "VM '%s' is not stopped.".formatted(name),
-                                "Run: belay vm stop %s --wait".formatted(name));
-                    }
-                    return start(
-                            request,
-                            verb + name,
-                            Optional.of(vm.vm().spec().name()),
-                            job -> work.run(job, vm.vm()));
+        if (vm.vm().spec().adopted().isEmpty()) {
+            throw conflict(
+                    "VM '%s' was not adopted from libvirt.".formatted(name),
+                    "Use belay vm change or belay vm delete.");
+        }
+        if (!(vm instanceof VmState.Stopped)) {
+            throw conflict(
+                    "VM '%s' is not stopped.".formatted(name),
+                    "Run: belay vm stop %s --wait".formatted(name));
+        }
+        return start(
+                request,
+                verb + name,
+                Optional.of(vm.vm().spec().name()),
+                job -> work.run(job, vm.vm()));
     }
 
     private HttpResponse start(

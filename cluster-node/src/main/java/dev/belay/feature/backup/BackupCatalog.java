@@ -18,8 +18,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
 
 /** Lists a VM's backups and snapshots: what the servers find, and what the cluster log expects. */
@@ -68,8 +66,8 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
 
     /** Lists them, newest first. */
     List<BackupView> of(BackupOwner owner) {
-return merge(owner, ask(owner));
-}
+        return merge(owner, ask(owner));
+    }
 
     Map<ServerName, ServerDesk.BackupsListed> ask(BackupOwner owner) {
         // Servers up to 0.3.0 accept a single ID.
@@ -79,8 +77,10 @@ return merge(owner, ask(owner));
                         .collect(Collectors.joining(" "));
         return owner.targets().isEmpty()
                 ? Map.of()
-                : Handlers.await(servers.askAll(replyTo ->
-                        new ServerDesk.ListBackups(owner.vm(), ids, owner.targets(), replyTo)));
+                : Handlers.await(
+                        servers.askAll(replyTo ->
+                                new ServerDesk.ListBackups(
+                                        owner.vm(), ids, owner.targets(), replyTo)));
     }
 
     List<BackupView> merge(BackupOwner owner, Map<ServerName, ServerDesk.BackupsListed> answers) {
@@ -164,8 +164,8 @@ return merge(owner, ask(owner));
 
     /** Finds one by its name or path. Fails with a problem unless exactly one matches. */
     BackupView find(BackupOwner owner, String name) {
-return select(owner.vm(), of(owner), name);
-}
+        return select(owner.vm(), of(owner), name);
+    }
 
     static BackupView select(VmName vm, List<BackupView> all, String name) {
         var matches = all.stream().filter(backup -> backup.isCalled(name)).toList();

@@ -7,7 +7,6 @@ import dev.belay.http.ProblemException;
 import dev.belay.http.Query;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
@@ -30,13 +29,13 @@ record BackupPinResource(BackupPins pins) implements Resource {
                     "For example: ?folder=/backup/web-20261223-031500");
         }
         pins.pin(id, folder);
-return HttpResponse.create().withStatus(204);
+        return HttpResponse.create().withStatus(204);
     }
 
     private HttpResponse unpin(String name, HttpRequest request) {
         Query.of(request);
         pins.unpin(id(name, request));
-return HttpResponse.create().withStatus(204);
+        return HttpResponse.create().withStatus(204);
     }
 
     /** The prefix keeps clients from releasing the locks of nodes. */

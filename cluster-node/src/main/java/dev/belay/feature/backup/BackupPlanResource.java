@@ -27,7 +27,6 @@ import dev.belay.model.VmName;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -82,7 +81,7 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
                         BackupPlanResource::daily);
         var vm = VmResource.name(name);
         mustBeSavable(VmResource.find(api, vm));
-return carry(caller, new PlanBackups(vm, Optional.of(daily)));
+        return carry(caller, new PlanBackups(vm, Optional.of(daily)));
     }
 
     private static void mustBeSavable(Present vm) {
@@ -102,8 +101,10 @@ return carry(caller, new PlanBackups(vm, Optional.of(daily)));
         var caller = operator(request);
         var vm = VmResource.name(name);
         var wish = new PlanBackups(vm, Optional.empty());
-        if (api.state(Singletons.BACKUPS).of(vm).isEmpty()) { VmResource.find(api, vm); }
-return carry(caller, wish);
+        if (api.state(Singletons.BACKUPS).of(vm).isEmpty()) {
+            VmResource.find(api, vm);
+        }
+        return carry(caller, wish);
     }
 
     private static Caller operator(HttpRequest request) {
@@ -138,14 +139,18 @@ return carry(caller, wish);
     }
 
     private HttpResponse carry(Caller caller, PlanBackups wish) {
-        var plans = api.carrier()
-                .carry(
-                        Carrier.Wish.idempotent(
-                                "set backup schedule for " + wish.vm(), "/api/v1/backups"),
-                        api.entities()
-                                .request(Singletons.BACKUPS, wish, Optional.of(caller.asks(wish))),
-                        Carrier.byReason(Code.CONFLICT, "Nothing was changed."));
-return Answers.json(200, views(plans, caller));
+        var plans =
+                api.carrier()
+                        .carry(
+                                Carrier.Wish.idempotent(
+                                        "set backup schedule for " + wish.vm(), "/api/v1/backups"),
+                                api.entities()
+                                        .request(
+                                                Singletons.BACKUPS,
+                                                wish,
+                                                Optional.of(caller.asks(wish))),
+                                Carrier.byReason(Code.CONFLICT, "Nothing was changed."));
+        return Answers.json(200, views(plans, caller));
     }
 
     private List<BackupPlanView> views(BackupPlans plans, Caller caller) {

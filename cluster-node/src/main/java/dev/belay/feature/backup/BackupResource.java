@@ -18,7 +18,6 @@ import dev.belay.model.VmName;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -69,23 +68,22 @@ final class BackupResource implements Resource {
                         Optional.empty());
         var vm = VmResource.name(name);
         var lines = start(vm, to, keep, options);
-return tasks.answer(request, "Back up " + vm, Optional.of(vm), lines);
+        return tasks.answer(request, "Back up " + vm, Optional.of(vm), lines);
     }
 
     /** Returns when the backup's point in time is fixed. */
     Source<Progress, ?> start(VmName vm, String to, int keep, BackupOptions options) {
         var there = vms.apply(vm);
-var begun = carrier.within(
-                                backups.start(
-                                        there,
-                                        BackupOrders.of(
-                                                reader, there.vm().spec(), to, keep, Instant.now()),
-                                        options));
-return Carrier.done(
-                                begun,
-                                Carrier.conflict(
-                                        " No backup was created.",
-                                        "For the requirements, see docs/backup.md."));
+        var begun =
+                carrier.within(
+                        backups.start(
+                                there,
+                                BackupOrders.of(reader, there.vm().spec(), to, keep, Instant.now()),
+                                options));
+        return Carrier.done(
+                begun,
+                Carrier.conflict(
+                        " No backup was created.", "For the requirements, see docs/backup.md."));
     }
 
     private static String series(Query query) {

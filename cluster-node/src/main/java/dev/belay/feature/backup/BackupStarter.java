@@ -28,7 +28,6 @@ import dev.belay.server.ServerDesk;
 import dev.belay.server.ServerNode;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -56,10 +55,11 @@ record BackupStarter(
     @Override
     public CompletionStage<Reply<Source<Progress, ?>>> start(
             VmState.Present vm, BackupOrder order, BackupOptions options) {
-return Handlers.start(() -> startBlocking(vm, order, options));
-}
+        return Handlers.start(() -> startBlocking(vm, order, options));
+    }
 
-private Reply<Source<Progress, ?>> startBlocking(VmState.Present vm, BackupOrder order, BackupOptions options) {
+    private Reply<Source<Progress, ?>> startBlocking(
+            VmState.Present vm, BackupOrder order, BackupOptions options) {
         var spec = vm.vm().spec();
         boolean isStopped = vm instanceof VmState.Stopped;
         boolean isUpdating = reader.versionRefusal(JOBS_SINCE).isPresent();
@@ -100,23 +100,26 @@ private Reply<Source<Progress, ?>> startBlocking(VmState.Present vm, BackupOrder
     }
 
     /** Tries the copies in turn. If all refuse, lists the servers for each reason. */
-    private Reply<Source<Progress, ?>> first(
-            List<BackupJob> jobs) {
-var refusals = new LinkedHashMap<String, String>();
-for (var job : jobs) {
-var answer = hold(job, send(job));
-if (!(answer instanceof Reply.Refused<Source<Progress, ?>>(_, var why))) { return job.history().isPresent() ? answer.map(steps -> recorded(job.disks().vm(), steps)) : answer; }
-refusals.merge(why, job.disks().server().value(), (one, other) -> one + " and " + other);
-}
-return Reply.conflict(
-                            refusals.entrySet().stream()
-                                    .map(refusal ->
-                                            "On %s: %s"
-                                                    .formatted(
-                                                            refusal.getValue(),
-                                                            refusal.getKey()
-                                                                    .replaceFirst("\\.$", "")))
-                                    .collect(Collectors.joining(". ")));
+    private Reply<Source<Progress, ?>> first(List<BackupJob> jobs) {
+        var refusals = new LinkedHashMap<String, String>();
+        for (var job : jobs) {
+            var answer = hold(job, send(job));
+            if (!(answer instanceof Reply.Refused<Source<Progress, ?>>(_, var why))) {
+                return job.history().isPresent()
+                        ? answer.map(steps -> recorded(job.disks().vm(), steps))
+                        : answer;
+            }
+            refusals.merge(
+                    why, job.disks().server().value(), (one, other) -> one + " and " + other);
+        }
+        return Reply.conflict(
+                refusals.entrySet().stream()
+                        .map(refusal ->
+                                "On %s: %s"
+                                        .formatted(
+                                                refusal.getValue(),
+                                                refusal.getKey().replaceFirst("\\.$", "")))
+                        .collect(Collectors.joining(". ")));
     }
 
     private Reply<Source<Progress, ?>> hold(BackupJob job, Reply<Source<Progress, ?>> answer) {
@@ -132,8 +135,16 @@ return Reply.conflict(
 
     private Reply<Source<Progress, ?>> send(BackupJob job) {
         var server = job.disks().server();
-        if (!servers.reachable().contains(server)) { return Reply.conflict("the server is unreachable; bring it back online"); }
-try { return Handlers.await(servers.open(server, replyTo -> request(job, replyTo))).map(ProgressLines::decode); } catch (RuntimeException _) { return Reply.conflict("the request timed out; check that the server is up and the backup storage is responding"); }
+        if (!servers.reachable().contains(server)) {
+            return Reply.conflict("the server is unreachable; bring it back online");
+        }
+        try {
+            return Handlers.await(servers.open(server, replyTo -> request(job, replyTo)))
+                    .map(ProgressLines::decode);
+        } catch (RuntimeException _) {
+            return Reply.conflict(
+                    "the request timed out; check that the server is up and the backup storage is responding");
+        }
     }
 
     private static ServerNode.Message request(
@@ -169,7 +180,9 @@ try { return Handlers.await(servers.open(server, replyTo -> request(job, replyTo
                         new BackupPlanInput.RecordBackup(vm, backup),
                         Optional.empty())
                 .handle((_, failure) ->
-                        failure == null ? List.of(step) : List.of(unrecorded(backup, failure), step));
+                        failure == null
+                                ? List.of(step)
+                                : List.of(unrecorded(backup, failure), step));
     }
 
     private static Progress unrecorded(StoredBackup backup, Throwable failure) {

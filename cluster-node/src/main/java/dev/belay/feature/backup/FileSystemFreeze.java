@@ -8,13 +8,10 @@ import dev.belay.replica.GuestDoor;
 import dev.belay.server.GuestStreams;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
-import org.apache.pekko.Done;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.stream.KillSwitches;
-import org.apache.pekko.stream.UniqueKillSwitch;
 import org.apache.pekko.stream.javadsl.Keep;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
@@ -35,15 +32,11 @@ record FileSystemFreeze(
     static final String VSS_WARNING =
             "by default, the Windows guest agent reports each freeze as a full backup, which breaks the guest's own differential backups, such as those of SQL Server. To prevent that, set the registry value VssOption to 5 (see docs/windows.md)";
 
-    
-
     /**
      * @param backup returns when its moment is taken
      */
     Reply<Source<Progress, ?>> around(
-            VmState.Present vm,
-            boolean isScheduled,
-            Supplier<Reply<Source<Progress, ?>>> backup) {
+            VmState.Present vm, boolean isScheduled, Supplier<Reply<Source<Progress, ?>>> backup) {
         var needed = vm.vm().spec().system().freezeTimeout();
         var timeout = isScheduled || needed.compareTo(ON_REQUEST) < 0 ? needed : ON_REQUEST;
         if (!vm.vm().spec().guestAgent()) {
@@ -53,11 +46,15 @@ record FileSystemFreeze(
             return warned(backup.get(), "the VM is in lockstep or still syncing");
         }
         Reply<GuestStreams> opened;
-try { opened = Handlers.await(doors.apply(vm, GuestDoor.FILES), timeout); } catch (RuntimeException _) { opened = Reply.conflict("the guest agent did not respond in time"); }
-return switch (opened) {
-                            case Reply.Done<GuestStreams>(var files) -> during(files, backup);
-                            case Reply.Refused<GuestStreams>(_, var why) ->
-                                    warned(backup.get(), why);};
+        try {
+            opened = Handlers.await(doors.apply(vm, GuestDoor.FILES), timeout);
+        } catch (RuntimeException _) {
+            opened = Reply.conflict("the guest agent did not respond in time");
+        }
+        return switch (opened) {
+            case Reply.Done<GuestStreams>(var files) -> during(files, backup);
+            case Reply.Refused<GuestStreams>(_, var why) -> warned(backup.get(), why);
+        };
     }
 
     /** The guest's server thaws them as soon as nobody listens any more, and after some seconds. */
@@ -68,9 +65,13 @@ return switch (opened) {
                         .viaMat(KillSwitches.single(), Keep.right())
                         .toMat(Sink.ignore(), Keep.both())
                         .run(system);
-        try { var begun = backup.get();
-boolean isThawed = both.second().toCompletableFuture().isDone();
-return isThawed ? warned(begun, "the backup took too long to start") : begun; } finally { both.first().shutdown(); }
+        try {
+            var begun = backup.get();
+            boolean isThawed = both.second().toCompletableFuture().isDone();
+            return isThawed ? warned(begun, "the backup took too long to start") : begun;
+        } finally {
+            both.first().shutdown();
+        }
     }
 
     private static Reply<Source<Progress, ?>> warned(Reply<Source<Progress, ?>> begun, String why) {
@@ -81,7 +82,8 @@ return isThawed ? warned(begun, "the backup took too long to start") : begun; } 
     }
 
     /** Puts a warning before the backup's other lines. */
-    static Reply<Source<Progress, ?>> withWarning(Reply<Source<Progress, ?>> begun, String warning) {
+    static Reply<Source<Progress, ?>> withWarning(
+            Reply<Source<Progress, ?>> begun, String warning) {
         return begun.map(news -> Source.single(Progress.ofWarning(warning)).concat(news));
     }
 }

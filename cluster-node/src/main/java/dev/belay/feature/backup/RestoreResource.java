@@ -27,7 +27,6 @@ import dev.belay.server.ServerDesk;
 import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
@@ -53,32 +52,32 @@ record RestoreResource(ApiContext api, SnapshotResource snapshots, BackupHistory
         var to = SnapshotResource.required(query, "to");
         var vm = VmResource.name(name);
         var owner = snapshots.owner(vm, query);
-return task(request, "Revert %s to %s".formatted(vm, Query.shown(to)),
-                vm, use(owner, to, reverting(owner, request)));
+        return task(
+                request,
+                "Revert %s to %s".formatted(vm, Query.shown(to)),
+                vm,
+                use(owner, to, reverting(owner, request)));
     }
 
     private Commit reverting(BackupOwner owner, HttpRequest request) {
         var vm = owner.vm();
-        return (spec, bytes) -> { var now = VmResource.find(api, vm);
-if (!history.owners()
-                                    .of(vm)
-                                    .orElseThrow()
-                                    .vmIds()
-                                    .equals(owner.vmIds())) {
-                                throw SnapshotResource.conflict(
-                                        "VM '%s' was replaced during the verification."
-                                                .formatted(vm),
-                                        "List its snapshots: belay vm snapshots " + vm);
-                            }
-return done(vm, restorer(request).revert(now, spec, bytes)); };
+        return (spec, bytes) -> {
+            var now = VmResource.find(api, vm);
+            if (!history.owners().of(vm).orElseThrow().vmIds().equals(owner.vmIds())) {
+                throw SnapshotResource.conflict(
+                        "VM '%s' was replaced during the verification.".formatted(vm),
+                        "List its snapshots: belay vm snapshots " + vm);
+            }
+            return done(vm, restorer(request).revert(now, spec, bytes));
+        };
     }
 
     private HttpResponse undo(String name, HttpRequest request) {
         Query.of(request);
         var vm = VmResource.name(name);
         var now = VmResource.find(api, vm);
-var view = restorer(request).undo(now.vm(), history.beforeRevert(vm));
-return Answers.json(202, view);
+        var view = restorer(request).undo(now.vm(), history.beforeRevert(vm));
+        return Answers.json(202, view);
     }
 
     private HttpResponse cloneVm(String name, HttpRequest request) {
@@ -88,31 +87,31 @@ return Answers.json(202, view);
         var create = creating(vm, copy, request);
         var from = query.text("from");
         var owner = snapshots.owner(vm, query);
-return task(request, "Clone %s as %s".formatted(vm, copy),
-                vm, from.isPresent()
-                                        ? use(owner, from.get(), unlessPruning(vm, request, create))
-                                        : useNewSnapshot(owner, copy, create));
+        return task(
+                request,
+                "Clone %s as %s".formatted(vm, copy),
+                vm,
+                from.isPresent()
+                        ? use(owner, from.get(), unlessPruning(vm, request, create))
+                        : useNewSnapshot(owner, copy, create));
     }
 
     /** Until the cluster version has pins, a running backup could prune the source. */
     private Commit unlessPruning(VmName vm, HttpRequest request, Commit commit) {
         return api.reader().version() >= BackupLocks.SINCE
                 ? commit
-                : (spec, bytes) ->
-                        { restorer(request).requireIdle(vm); return commit.run(spec, bytes); };
+                : (spec, bytes) -> {
+                    restorer(request).requireIdle(vm);
+                    return commit.run(spec, bytes);
+                };
     }
 
-    private Source<Progress, ?> useNewSnapshot(
-            BackupOwner owner, VmName copy, Commit commit) {
-        var lines = snapshots
-                .take(owner, "clone-%s-%d".formatted(copy, Instant.now().getEpochSecond()));
-return Tasks.then(
-                                lines,
-                                saved ->
-                                        use(
-                                                new ServerName(saved.server()),
-                                                saved.folder(),
-                                                commit));
+    private Source<Progress, ?> useNewSnapshot(BackupOwner owner, VmName copy, Commit commit) {
+        var lines =
+                snapshots.take(
+                        owner, "clone-%s-%d".formatted(copy, Instant.now().getEpochSecond()));
+        return Tasks.then(
+                lines, saved -> use(new ServerName(saved.server()), saved.folder(), commit));
     }
 
     private HttpResponse restore(String name, HttpRequest request) {
@@ -146,42 +145,40 @@ return Tasks.then(
                 BackupDirectory.rename(spec, name.value(), false);
             }
             var warning = restorer(request).create(spec);
-return done(name, warning);
+            return done(name, warning);
         };
     }
 
-    private Source<Progress, ?> use(
-            BackupOwner owner, String name, Commit commit) {
-        var backup = snapshots
-                .catalog()
-                .find(owner, name);
-if (backup.problem().isPresent()) {
-                        throw SnapshotResource.conflict(
-                                "'%s' %s: %s"
-                                        .formatted(
-                                                backup.name(),
-                                                backup.servers().isEmpty()
-                                                        ? "cannot be used"
-                                                        : "is damaged",
-                                                Carrier.sentence(backup.problem().get())),
-                                "Choose another one: belay vm backups " + owner.vm());
-                    }
-                    return use(backup.servers().getFirst(), backup.folder(), commit);
+    private Source<Progress, ?> use(BackupOwner owner, String name, Commit commit) {
+        var backup = snapshots.catalog().find(owner, name);
+        if (backup.problem().isPresent()) {
+            throw SnapshotResource.conflict(
+                    "'%s' %s: %s"
+                            .formatted(
+                                    backup.name(),
+                                    backup.servers().isEmpty() ? "cannot be used" : "is damaged",
+                                    Carrier.sentence(backup.problem().get())),
+                    "Choose another one: belay vm backups " + owner.vm());
+        }
+        return use(backup.servers().getFirst(), backup.folder(), commit);
     }
 
-    private Source<Progress, ?> use(
-            ServerName server, String folder, Commit commit) {
+    private Source<Progress, ?> use(ServerName server, String folder, Commit commit) {
         return new BackupPins(api)
                 .during(
                         folder,
-                        () ->
-                                Tasks.then(verify(server, folder), last -> run(commit, last)));
+                        () -> Tasks.then(verify(server, folder), last -> run(commit, last)));
     }
 
     private Source<Progress, ?> verify(ServerName server, String folder) {
-        var opened = Handlers.await(api.servers()
-                .open(server, replyTo -> new ServerDesk.VerifyBackup(folder, replyTo)));
-return ProgressLines.decode(Carrier.done(opened, Carrier.conflict(VmResource.UNCHANGED, "Try again.")));
+        var opened =
+                Handlers.await(
+                        api.servers()
+                                .open(
+                                        server,
+                                        replyTo -> new ServerDesk.VerifyBackup(folder, replyTo)));
+        return ProgressLines.decode(
+                Carrier.done(opened, Carrier.conflict(VmResource.UNCHANGED, "Try again.")));
     }
 
     private static Source<Progress, ?> run(Commit commit, Progress verified) {
@@ -195,10 +192,7 @@ return ProgressLines.decode(Carrier.done(opened, Carrier.conflict(VmResource.UNC
     }
 
     private HttpResponse task(
-            HttpRequest request,
-            String title,
-            VmName vm,
-            Source<Progress, ?> lines) {
+            HttpRequest request, String title, VmName vm, Source<Progress, ?> lines) {
         return api.tasks().answer(request, title, Optional.of(vm), lines);
     }
 

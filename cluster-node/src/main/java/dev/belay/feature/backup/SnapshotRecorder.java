@@ -14,7 +14,6 @@ import dev.belay.http.Faults;
 import dev.belay.job.Progress;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.os.Waiting;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
@@ -31,7 +30,6 @@ import org.apache.pekko.stream.javadsl.Source;
 /** Records in the cluster log how the snapshots that this node takes begin and end. Thread-safe. */
 public final class SnapshotRecorder {
     private static final Duration CATCH_UP = Duration.ofSeconds(5);
-    
 
     private final ClusterReader reader;
     private final EntityRequests entities;
@@ -50,10 +48,7 @@ public final class SnapshotRecorder {
     }
 
     /** Reserves the name, starts the snapshot, and records how its progress stream ends. */
-    Source<Progress, ?> take(
-            BackupOwner owner,
-            String name,
-            Supplier<Source<Progress, ?>> start) {
+    Source<Progress, ?> take(BackupOwner owner, String name, Supplier<Source<Progress, ?>> start) {
         if (reader.version() < SnapshotRecord.SINCE) {
             return start.get();
         }
@@ -61,12 +56,18 @@ public final class SnapshotRecorder {
         var id = UUID.randomUUID().toString();
         var attempt = new SnapshotRecord(id, owner.id(), name, Instant.now(), self, "", "");
         attempts.put(id, attempt);
-        try { if (!record(vm, attempt)) {
-                        throw SnapshotResource.conflict(
-                                "The name '%s' was just taken, or the cluster is not responding."
-                                        .formatted(name),
-                                "Check with belay vm snapshots %s, and try again.".formatted(vm));
-                    } return follow(vm, attempt, start.get()); } catch (RuntimeException e) { Handlers.await(end(vm, attempt.failedWith(Faults.problem(e, "snapshot").detail()))); throw e; }
+        try {
+            if (!record(vm, attempt)) {
+                throw SnapshotResource.conflict(
+                        "The name '%s' was just taken, or the cluster is not responding."
+                                .formatted(name),
+                        "Check with belay vm snapshots %s, and try again.".formatted(vm));
+            }
+            return follow(vm, attempt, start.get());
+        } catch (RuntimeException e) {
+            Handlers.await(end(vm, attempt.failedWith(Faults.problem(e, "snapshot").detail())));
+            throw e;
+        }
     }
 
     private Source<Progress, ?> follow(
@@ -99,7 +100,8 @@ public final class SnapshotRecorder {
 
     /** Returns whether the record took effect, once this node has read it back. */
     boolean record(VmName vm, SnapshotRecord record) {
-        var isStored = commit(
+        var isStored =
+                commit(
                         new BackupPlanInput.RecordSnapshot(vm, record),
                         Optional.empty(),
                         () ->
@@ -109,10 +111,10 @@ public final class SnapshotRecorder {
                                                         old.pending()
                                                                 && old.id().equals(record.id()))
                                         : records(record.vmId()).anyMatch(record::equals));
-if (isStored && !record.pending()) {
-                        attempts.remove(record.id());
-                    }
-                    return isStored;
+        if (isStored && !record.pending()) {
+            attempts.remove(record.id());
+        }
+        return isStored;
     }
 
     /** Records a removal, and returns whether the cluster confirmed it. */
@@ -126,13 +128,14 @@ if (isStored && !record.pending()) {
                         () -> records(owner.id()).noneMatch(old -> old.isReplacedBy(name, folder)));
     }
 
-    private boolean commit(
-            BackupPlanInput input, Optional<Asked> by, BooleanSupplier isVisible) {
-try { Handlers.await(entities.request(Singletons.BACKUPS, input, by)); } catch (RuntimeException _) {
-// The outcome is unknown, so only the cluster log can tell.
-}
-return Handlers.until(CATCH_UP, isVisible);
-}
+    private boolean commit(BackupPlanInput input, Optional<Asked> by, BooleanSupplier isVisible) {
+        try {
+            Handlers.await(entities.request(Singletons.BACKUPS, input, by));
+        } catch (RuntimeException _) {
+            // The outcome is unknown, so only the cluster log can tell.
+        }
+        return Handlers.until(CATCH_UP, isVisible);
+    }
 
     private Stream<SnapshotRecord> records(String vmId) {
         return owners.withId(vmId).stream().flatMap(owner -> owner.snapshots().stream());

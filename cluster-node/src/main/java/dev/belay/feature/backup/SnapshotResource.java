@@ -19,15 +19,12 @@ import dev.belay.http.RouteTable;
 import dev.belay.job.Progress;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.VmName;
-import dev.belay.os.Waiting;
 import dev.belay.server.ServerDesk;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
@@ -64,16 +61,16 @@ record SnapshotResource(
         var id = query.text("vmId");
         if (id.isEmpty()) {
             VmResource.find(api, vm);
-return existing(vm);
+            return existing(vm);
         }
         return owners.withId(id.get())
-                        .filter(owner -> owner.vm().equals(vm))
-                        .orElseThrow(() ->
-                                new ProblemException(
-                                        Problem.Code.VM_NOT_FOUND,
-                                        "No VM named '%s' has had the ID '%s'."
-                                                .formatted(vm, Query.shown(id.get())),
-                                        "List deleted VMs: GET /api/v1/backups/deleted"));
+                .filter(owner -> owner.vm().equals(vm))
+                .orElseThrow(() ->
+                        new ProblemException(
+                                Problem.Code.VM_NOT_FOUND,
+                                "No VM named '%s' has had the ID '%s'."
+                                        .formatted(vm, Query.shown(id.get())),
+                                "List deleted VMs: GET /api/v1/backups/deleted"));
     }
 
     /** This node may not yet have read of a VM that was just created. */
@@ -91,10 +88,10 @@ return existing(vm);
         // Scripts may wait for a snapshot to appear, so unusable ones are listed only on request.
         boolean all = query.flag("all", false);
         var found = catalog.of(owner(VmResource.name(name), query));
-return api.show(found.stream()
-                                .filter(backup ->
-                                        all || backup.state() == BackupCatalog.State.SAVED)
-                                .toList());
+        return api.show(
+                found.stream()
+                        .filter(backup -> all || backup.state() == BackupCatalog.State.SAVED)
+                        .toList());
     }
 
     private HttpResponse listDeleted(HttpRequest request) {
@@ -119,13 +116,9 @@ return api.show(found.stream()
         var label = required(query, "as");
         var vm = VmResource.name(name);
         var owner = owner(vm, query);
-var lines = take(owner, label);
-return api.tasks()
-                                .answer(
-                                        request,
-                                        "Snapshot %s of %s".formatted(label, vm),
-                                        Optional.of(vm),
-                                        lines);
+        var lines = take(owner, label);
+        return api.tasks()
+                .answer(request, "Snapshot %s of %s".formatted(label, vm), Optional.of(vm), lines);
     }
 
     Source<Progress, ?> take(BackupOwner owner, String label) {
@@ -148,38 +141,33 @@ return api.tasks()
                         .map(plan -> plan.daily().folder())
                         .orElse(BackupOrder.LOCAL_SNAPSHOTS);
         var listed = catalog.of(owner);
-var all =
-                            listed.stream()
-                                    .filter(backup -> backup.state() != BackupCatalog.State.FAILED)
-                                    .toList();
-                    var hint = "belay vm snapshots %s --remove <name>".formatted(vm);
-                    if (all.stream().anyMatch(backup -> backup.name().equals(label))) {
-                        throw conflict(
-                                "VM '%s' already has a snapshot '%s'.".formatted(vm, label),
-                                "Choose another name, or remove it: " + hint);
-                    }
-                    if (all.stream().filter(BackupCatalog.BackupView::snapshot).count()
-                            >= MAX_SNAPSHOTS) {
-                        throw conflict(
-                                "A VM can have at most %d snapshots.".formatted(MAX_SNAPSHOTS),
-                                "Remove one: " + hint);
-                    }
-                    return recorder.take(
-                            owner,
-                            label,
-                            () ->
-                                    backups.start(vm, to, 0, BackupOptions.ofSnapshot(label)));
+        var all =
+                listed.stream()
+                        .filter(backup -> backup.state() != BackupCatalog.State.FAILED)
+                        .toList();
+        var hint = "belay vm snapshots %s --remove <name>".formatted(vm);
+        if (all.stream().anyMatch(backup -> backup.name().equals(label))) {
+            throw conflict(
+                    "VM '%s' already has a snapshot '%s'.".formatted(vm, label),
+                    "Choose another name, or remove it: " + hint);
+        }
+        if (all.stream().filter(BackupCatalog.BackupView::snapshot).count() >= MAX_SNAPSHOTS) {
+            throw conflict(
+                    "A VM can have at most %d snapshots.".formatted(MAX_SNAPSHOTS),
+                    "Remove one: " + hint);
+        }
+        return recorder.take(
+                owner, label, () -> backups.start(vm, to, 0, BackupOptions.ofSnapshot(label)));
     }
 
     private HttpResponse remove(String name, HttpRequest request) {
         var query = Query.of(request, "vmId");
         var owner = owner(VmResource.name(name), query);
-var backup = catalog.find(owner, RouteTable.lastSegment(request));
-return remove(owner, backup, Caller.of(request));
+        var backup = catalog.find(owner, RouteTable.lastSegment(request));
+        return remove(owner, backup, Caller.of(request));
     }
 
-    private HttpResponse remove(
-            BackupOwner owner, BackupCatalog.BackupView backup, Caller caller) {
+    private HttpResponse remove(BackupOwner owner, BackupCatalog.BackupView backup, Caller caller) {
         if (!backup.snapshot()) {
             BackupResource.mustBeForAllVms(caller);
         }
@@ -189,42 +177,46 @@ return remove(owner, backup, Caller.of(request));
                     "A VM may still have to start from '%s'.".formatted(backup.name()),
                     "Start the reverted or cloned VM once, and try again.");
         }
-        
-                switch (backup.state()) {
-                    case SAVED -> deleteFiles(backup);
-                    case FAILED, MISSING -> {}
-                    case SAVING ->
-                            throw cannotRemove(
-                                    backup,
-                                    backup.problem().orElseThrow(),
-                                    "Wait for its task, or cancel it: belay tasks");
-                    case UNAVAILABLE ->
-                            throw cannotRemove(
-                                    backup,
-                                    backup.problem().orElseThrow(),
-                                    "Bring that server back, or remove it from the cluster.");
-                }
-if (!recorder.remove(owner, backup.name(), backup.folder(), caller)) {
-                        throw cannotRemove(
-                                backup,
-                                "Its files are gone, but the cluster did not confirm the removal",
-                                "Try again.");
-                    }
-                    return Answers.json(200, backup);
+
+        switch (backup.state()) {
+            case SAVED -> deleteFiles(backup);
+            case FAILED, MISSING -> {}
+            case SAVING ->
+                    throw cannotRemove(
+                            backup,
+                            backup.problem().orElseThrow(),
+                            "Wait for its task, or cancel it: belay tasks");
+            case UNAVAILABLE ->
+                    throw cannotRemove(
+                            backup,
+                            backup.problem().orElseThrow(),
+                            "Bring that server back, or remove it from the cluster.");
+        }
+        if (!recorder.remove(owner, backup.name(), backup.folder(), caller)) {
+            throw cannotRemove(
+                    backup,
+                    "Its files are gone, but the cluster did not confirm the removal",
+                    "Try again.");
+        }
+        return Answers.json(200, backup);
     }
 
     private void deleteFiles(BackupCatalog.BackupView backup) {
-        var answer = Handlers.await(api.servers()
-                .<ServerDesk.DiskRemoved>ask(
-                        backup.servers().getFirst(),
-                        replyTo -> new ServerDesk.RemoveBackup(backup.folder(), replyTo),
-                        REMOVE_TIMEOUT));
-if (answer.refusal().isPresent()) {
-                        throw cannotRemove(
-                                backup,
-                                answer.refusal().get(),
-                                "Try again when no restore is using it and its storage is writable.");
-                    }
+        var answer =
+                Handlers.await(
+                        api.servers()
+                                .<ServerDesk.DiskRemoved>ask(
+                                        backup.servers().getFirst(),
+                                        replyTo ->
+                                                new ServerDesk.RemoveBackup(
+                                                        backup.folder(), replyTo),
+                                        REMOVE_TIMEOUT));
+        if (answer.refusal().isPresent()) {
+            throw cannotRemove(
+                    backup,
+                    answer.refusal().get(),
+                    "Try again when no restore is using it and its storage is writable.");
+        }
     }
 
     private static ProblemException cannotRemove(

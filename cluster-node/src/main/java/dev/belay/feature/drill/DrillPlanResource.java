@@ -19,7 +19,6 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -105,18 +104,21 @@ public record DrillPlanResource(ApiContext api) implements Resource {
         return carry(request, "cancel monthly drills", Optional.empty());
     }
 
-    private HttpResponse carry(
-            HttpRequest request, String what, Optional<TimeOfDay> monthly) {
+    private HttpResponse carry(HttpRequest request, String what, Optional<TimeOfDay> monthly) {
         var caller = Caller.of(request);
         var wish = new DrillPlanInput.PlanDrills(monthly);
-        var plan = api.carrier()
-                .carry(
-                        Carrier.Wish.idempotent(what, PATH),
-                        api.entities()
-                                .request(Singletons.DRILLS, wish, Optional.of(caller.asks(wish))),
-                        Carrier.byReason(
-                                Code.CONFLICT,
-                                "Nothing was changed. The time zone must be UTC or a name like Europe/Berlin."));
-return Answers.json(200, DrillPlanView.of(plan, caller));
+        var plan =
+                api.carrier()
+                        .carry(
+                                Carrier.Wish.idempotent(what, PATH),
+                                api.entities()
+                                        .request(
+                                                Singletons.DRILLS,
+                                                wish,
+                                                Optional.of(caller.asks(wish))),
+                                Carrier.byReason(
+                                        Code.CONFLICT,
+                                        "Nothing was changed. The time zone must be UTC or a name like Europe/Berlin."));
+        return Answers.json(200, DrillPlanView.of(plan, caller));
     }
 }

@@ -8,8 +8,6 @@ import dev.belay.http.Carrier;
 import dev.belay.http.Query;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
@@ -32,14 +30,15 @@ record DrillResource(ApiContext api, Drills drills) implements Resource {
                         "/api/v1/servers/%s/drill".formatted(server),
                         "Retrying is safe: only one drill runs at a time",
                         true);
-        var drill = api.carrier()
-                .carry(
-                        wish,
-                        drills.beginDrill(server, mayBeOff),
-                        Carrier.conflict(
-                                "The drill was not started. See the predicted outcome: belay what-if %s, or GET /api/v1/servers/%s/what-if."
-                                        .formatted(server, server)));
-return Answers.json(202, DrillView.of(drill));
+        var drill =
+                api.carrier()
+                        .carry(
+                                wish,
+                                drills.beginDrill(server, mayBeOff),
+                                Carrier.conflict(
+                                        "The drill was not started. See the predicted outcome: belay what-if %s, or GET /api/v1/servers/%s/what-if."
+                                                .formatted(server, server)));
+        return Answers.json(202, DrillView.of(drill));
     }
 
     private HttpResponse lastDrill(String name, HttpRequest request) {
@@ -47,9 +46,9 @@ return Answers.json(202, DrillView.of(drill));
         var server = new NodeLookup(api.reader()).server(name).name();
         var caller = Caller.of(request);
         return Answers.json(
-                        200,
-                        drills.lastDrill(server)
-                                .map(drill -> DrillView.of(drill.only(caller::mayAskFor)))
-                                .orElseGet(() -> DrillView.none(server)));
+                200,
+                drills.lastDrill(server)
+                        .map(drill -> DrillView.of(drill.only(caller::mayAskFor)))
+                        .orElseGet(() -> DrillView.none(server)));
     }
 }

@@ -17,7 +17,6 @@ import dev.belay.http.RouteTable;
 import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
@@ -125,18 +124,18 @@ record EncryptionResource(ApiContext api) implements Resource {
         return new EncryptionInput.ForgetKey(node.name());
     }
 
-    private HttpResponse carry(
-            HttpRequest request, String what, EncryptionInput wish) {
-        var after = api.carrier()
-                .carry(
-                        Carrier.Wish.idempotent(what, PATH),
-                        api.entities()
-                                .request(
-                                        Singletons.ENCRYPTION,
-                                        wish,
-                                        Optional.of(Caller.of(request).asks(wish))),
-                        Carrier.conflict("Nothing was changed."));
-return Answers.json(200, view(after));
+    private HttpResponse carry(HttpRequest request, String what, EncryptionInput wish) {
+        var after =
+                api.carrier()
+                        .carry(
+                                Carrier.Wish.idempotent(what, PATH),
+                                api.entities()
+                                        .request(
+                                                Singletons.ENCRYPTION,
+                                                wish,
+                                                Optional.of(Caller.of(request).asks(wish))),
+                                Carrier.conflict("Nothing was changed."));
+        return Answers.json(200, view(after));
     }
 
     private EncryptionView view(Encryption state) {

@@ -10,7 +10,6 @@ import dev.belay.feature.NodeContext;
 import dev.belay.job.ImageJobs;
 import dev.belay.job.Progress;
 import dev.belay.model.ClusterImage;
-import dev.belay.os.Failures;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ServerLook;
 import java.time.Instant;
@@ -34,7 +33,13 @@ record ImageImport(NodeContext node) implements ImageResource.Importer {
                                             .formatted(node.settings().self().name()))));
         }
         var job = jobs.add(name, file, image -> record(image, by));
-return Handlers.start(() -> { try { return new Reply.Done<>(Handlers.await(job).progress()); } catch (HypervisorException e) { return Reply.conflict(String.valueOf(e.getMessage())); } });
+        return Handlers.start(() -> {
+            try {
+                return new Reply.Done<>(Handlers.await(job).progress());
+            } catch (HypervisorException e) {
+                return Reply.conflict(String.valueOf(e.getMessage()));
+            }
+        });
     }
 
     /** Returns why the cluster refused the image. Blocks. */

@@ -31,7 +31,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -87,12 +86,12 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         Query.of(request);
         var caller = Caller.of(request);
         var copies = copies();
-return Answers.json(
-                                200,
-                                api.state(Singletons.IMAGES).all().stream()
-                                        .map(image -> view(image, copies, caller::mayAskFor))
-                                        .toList(),
-                                Answers.current(api.reader().isCurrent()));
+        return Answers.json(
+                200,
+                api.state(Singletons.IMAGES).all().stream()
+                        .map(image -> view(image, copies, caller::mayAskFor))
+                        .toList(),
+                Answers.current(api.reader().isCurrent()));
     }
 
     private ImageView view(
@@ -143,8 +142,11 @@ return Answers.json(
                                         "For example: ?from=/srv/debian.qcow2"));
         var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
         refuseName(name);
-Source<Progress, ?> lines = expected.sha256().isPresent() ? new RemoteImages(importer, transfers, expected).verify(name, file, by) : RemoteImages.progress(api.carrier().within(importer.add(name, file, by)));
-return api.tasks().answer(request, "Add image " + name, Optional.empty(), lines);
+        Source<Progress, ?> lines =
+                expected.sha256().isPresent()
+                        ? new RemoteImages(importer, transfers, expected).verify(name, file, by)
+                        : RemoteImages.progress(api.carrier().within(importer.add(name, file, by)));
+        return api.tasks().answer(request, "Add image " + name, Optional.empty(), lines);
     }
 
     private HttpResponse download(String name, Query query, HttpRequest request) {
@@ -170,21 +172,21 @@ return api.tasks().answer(request, "Add image " + name, Optional.empty(), lines)
                         api.reader().nodes());
         var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
         refuseName(name);
-return api.tasks()
-                                .answer(
-                                        request,
-                                        "Download image " + name,
-                                        Optional.empty(),
-                                        new RemoteImages(importer, transfers, expected)
-                                                .download(name, download, url, allowLocal, by));
+        return api.tasks()
+                .answer(
+                        request,
+                        "Download image " + name,
+                        Optional.empty(),
+                        new RemoteImages(importer, transfers, expected)
+                                .download(name, download, url, allowLocal, by));
     }
 
     private HttpResponse upload(String name, HttpRequest request) {
         var expected = ExpectedChecksum.of(Query.of(request, "sha256"));
         var by = Caller.of(request).asksFor(ImageInput.AddImage.class);
         refuseName(name);
-var lines = new RemoteImages(importer, transfers, expected).upload(name, request, by);
-return api.tasks().answer(request, "Add image " + name, Optional.empty(), lines);
+        var lines = new RemoteImages(importer, transfers, expected).upload(name, request, by);
+        return api.tasks().answer(request, "Add image " + name, Optional.empty(), lines);
     }
 
     private void refuseName(String name) {
@@ -201,18 +203,18 @@ return api.tasks().answer(request, "Add image " + name, Optional.empty(), lines)
     /** An image that no server has any more can be brought back, with the same bytes. */
     private void refuseIfThere(String name) {
         var known = api.state(Singletons.IMAGES).find(name);
-        if (known.isEmpty()) { return; }
-var copies = copies();
-if (copies.keySet().stream()
-                                    .anyMatch(
-                                            server -> why(copies, server, known.get()).isEmpty())) {
-                                throw new ProblemException(
-                                        Code.CONFLICT,
-                                        "Image '%s' already exists. Nothing was changed."
-                                                .formatted(name),
-                                        "Choose another name, or remove the existing image first: belay image remove "
-                                                + name);
-                            }
+        if (known.isEmpty()) {
+            return;
+        }
+        var copies = copies();
+        if (copies.keySet().stream()
+                .anyMatch(server -> why(copies, server, known.get()).isEmpty())) {
+            throw new ProblemException(
+                    Code.CONFLICT,
+                    "Image '%s' already exists. Nothing was changed.".formatted(name),
+                    "Choose another name, or remove the existing image first: belay image remove "
+                            + name);
+        }
     }
 
     /**
@@ -243,7 +245,7 @@ if (copies.keySet().stream()
                                 true),
                         api.entities().request(Singletons.IMAGES, wish, Optional.of(by.asks(wish))),
                         refused -> refused(name, refused));
-return removed(image, by);
+        return removed(image, by);
     }
 
     /** Takes the removal back if another node has made a VM of the image meanwhile. */
@@ -263,7 +265,7 @@ return removed(image, by);
                                 true),
                         api.entities().request(Singletons.IMAGES, wish, Optional.of(by.asks(wish))),
                         refused -> refused(name, refused));
-throw inUse(name, users);
+        throw inUse(name, users);
     }
 
     private static ProblemException inUse(String name, List<VmName> users) {
@@ -299,12 +301,12 @@ throw inUse(name, users);
 
     /** Returns what each server that answers lacks of the images. */
     private Map<ServerName, Map<String, String>> copies() {
-        if (api.reader().versionRefusal(ImageFeature.SINCE).isPresent()) { return Map.of(); }
-var answers = Handlers.await(api.servers().askAll(ServerDesk.ListImages::new));
-return answers.entrySet().stream()
-                                        .collect(
-                                                Collectors.toMap(
-                                                        Map.Entry::getKey,
-                                                        answer -> answer.getValue().lacking()));
+        if (api.reader().versionRefusal(ImageFeature.SINCE).isPresent()) {
+            return Map.of();
+        }
+        var answers = Handlers.await(api.servers().askAll(ServerDesk.ListImages::new));
+        return answers.entrySet().stream()
+                .collect(
+                        Collectors.toMap(Map.Entry::getKey, answer -> answer.getValue().lacking()));
     }
 }

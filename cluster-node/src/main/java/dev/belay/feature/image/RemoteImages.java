@@ -17,8 +17,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.scaladsl.model.EntityStreamException;
 import org.apache.pekko.stream.StreamTcpException;
@@ -72,9 +70,7 @@ record RemoteImages(
                             expected.verify(Checksum.of(file, blocks).sha256());
                         });
         return releasing(
-                Tasks.then(
-                        verifying,
-                        _ -> progress(Handlers.await(importer.add(name, path, by)))),
+                Tasks.then(verifying, _ -> progress(Handlers.await(importer.add(name, path, by)))),
                 slot);
     }
 
@@ -112,33 +108,39 @@ record RemoteImages(
                         .runWith(
                                 StreamConverters.asInputStream(ImageTransfer.LONGEST_SILENCE),
                                 Tasks.materializer(request));
-        Runnable receive = () -> {
-                            try (body) {
-                                transfer.receive(
-                                        body,
-                                        entity.getContentLengthOption().orElse(-1),
-                                        file,
-                                        expected,
-                                        _ -> {});
-                            } catch (IOException e) {
-                                throw new ProblemException(
-                                        Problem.Code.CONFLICT,
-                                        "The upload failed: %s. Nothing was changed."
-                                                .formatted(e.getMessage()),
-                                        "Check the file, the connection and the free space, and try again.");
-                            }
-                        };
-try { Handlers.await(Handlers.offload("upload " + name, receive)); return releasing(add(name, file, by), file); } catch (RuntimeException | Error e) { Handlers.await(Handlers.offload("discard " + name, () -> transfer.release(file))); throw e; }
+        Runnable receive =
+                () -> {
+                    try (body) {
+                        transfer.receive(
+                                body,
+                                entity.getContentLengthOption().orElse(-1),
+                                file,
+                                expected,
+                                _ -> {});
+                    } catch (IOException e) {
+                        throw new ProblemException(
+                                Problem.Code.CONFLICT,
+                                "The upload failed: %s. Nothing was changed."
+                                        .formatted(e.getMessage()),
+                                "Check the file, the connection and the free space, and try again.");
+                    }
+                };
+        try {
+            Handlers.await(Handlers.offload("upload " + name, receive));
+            return releasing(add(name, file, by), file);
+        } catch (RuntimeException | Error e) {
+            Handlers.await(Handlers.offload("discard " + name, () -> transfer.release(file)));
+            throw e;
+        }
     }
 
     private Source<Progress, ?> add(String name, Path file, Asked by) {
-return progress(withoutPath(Handlers.await(importer.add(name, file.toString(), by)), file));
-}
+        return progress(withoutPath(Handlers.await(importer.add(name, file.toString(), by)), file));
+    }
 
     static Source<Progress, ?> progress(Reply<Source<Progress, ?>> begun) {
         return Carrier.done(
-                        begun,
-                        Carrier.conflict(" Nothing was changed.", "Fix the problem and try again."));
+                begun, Carrier.conflict(" Nothing was changed.", "Fix the problem and try again."));
     }
 
     private Source<Progress, ?> releasing(Source<Progress, ?> lines, Path file) {
@@ -156,7 +158,8 @@ return progress(withoutPath(Handlers.await(importer.add(name, file.toString(), b
     }
 
     /** The temporary file is gone when the user reads a refusal, so no command can repair it. */
-    private static Reply<Source<Progress, ?>> withoutPath(Reply<Source<Progress, ?>> reply, Path file) {
+    private static Reply<Source<Progress, ?>> withoutPath(
+            Reply<Source<Progress, ?>> reply, Path file) {
         return reply instanceof Reply.Refused<Source<Progress, ?>>(_, var why)
                 ? Reply.conflict(
                         why.replaceFirst(

@@ -82,9 +82,7 @@ final class ImportJob {
     private void create(ImportPlan plan) {
         var specs = plan.vms().stream().map(vm -> plan.withCopiedDisks(vm, directory)).toList();
         requested = specs.size();
-        var warnings =
-                creator.create(specs.stream().map(VmFile::parsed).toList())
-                        ;
+        var warnings = creator.create(specs.stream().map(VmFile::parsed).toList());
         var vms = new ArrayList<ImportResource.ImportedVm>();
         for (int k = 0; k < specs.size(); k++) {
             var vm = plan.vms().get(k);

@@ -18,7 +18,6 @@ import dev.belay.http.RouteTable;
 import dev.belay.input.Fields;
 import dev.belay.model.Placement;
 import dev.belay.model.ServerName;
-import dev.belay.os.Failures;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.InvalidPathException;
@@ -28,8 +27,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -72,27 +69,35 @@ record ImportResource(ApiContext api, Optional<Staging> staging) implements Reso
         var plan = read(files, wish);
         if (dryRun) {
             awaitBriefly(plan);
-if (!plan.isDone()) {
-                            throw conflict(
-                                    "Timed out reading the source for a preview.",
-                                    "Check that its storage is responding. The import itself has no time limit.");
-                        }
-                        return preview(plan.join());
+            if (!plan.isDone()) {
+                throw conflict(
+                        "Timed out reading the source for a preview.",
+                        "Check that its storage is responding. The import itself has no time limit.");
+            }
+            return preview(plan.join());
         }
         var creator = new VmCreator(api, caller);
         var checked =
-                Handlers.start(() -> { var read = Handlers.await(plan); check(read, creator, files.server()); return read; });
+                Handlers.start(() -> {
+                    var read = Handlers.await(plan);
+                    check(read, creator, files.server());
+                    return read;
+                });
         var title = "Import " + Fields.shown(String.valueOf(wish.path().getFileName()));
         // If the checks take long, the job waits for them, and reports a refusal in its stream.
         awaitBriefly(checked);
-var job = ImportJob.start(checked, files, creator);
-return api.tasks().answer(request, title, Optional.empty(), job.progress());
+        var job = ImportJob.start(checked, files, creator);
+        return api.tasks().answer(request, title, Optional.empty(), job.progress());
     }
 
-    /** Waits for the plan and throws its failure, but returns when the HTTP response cannot wait any longer. */
+    /**
+     * Waits for the plan and throws its failure, but returns when the HTTP response cannot wait any
+     * longer.
+     */
     private static void awaitBriefly(CompletableFuture<ImportPlan> plan) {
-        Handlers.await(plan.thenApply(_ -> true)
-                .completeOnTimeout(false, READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
+        Handlers.await(
+                plan.thenApply(_ -> true)
+                        .completeOnTimeout(false, READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
     }
 
     private void check(ImportPlan plan, VmCreator creator, ServerName self) {
@@ -123,21 +128,26 @@ return api.tasks().answer(request, title, Optional.empty(), job.progress());
         }
         // Only this server will have the disks at the first start.
         var here = new Placement(List.of(self), List.of(), List.of());
-        try { creator.check(plan.vms().stream()
-                                .map(vm ->
-                                        VmFile.parsed(plan.withEmptyDisks(vm)).withPlacement(here))
-                                .toList()); } catch (ProblemException e) { if (e.problem().code() == Problem.Code.NO_SERVER_FITS) {
-                        throw new ProblemException(
-                                new Problem(
-                                        e.problem().code(),
-                                        e.problem()
-                                                .detail()
-                                                .replace(
-                                                        "any reachable server in placement.only",
-                                                        "this server, where it has to start first"),
-                                        "Correct the options, fix this server, or import on another one.",
-                                        e.problem().more()));
-                    } throw e; }
+        try {
+            creator.check(
+                    plan.vms().stream()
+                            .map(vm -> VmFile.parsed(plan.withEmptyDisks(vm)).withPlacement(here))
+                            .toList());
+        } catch (ProblemException e) {
+            if (e.problem().code() == Problem.Code.NO_SERVER_FITS) {
+                throw new ProblemException(
+                        new Problem(
+                                e.problem().code(),
+                                e.problem()
+                                        .detail()
+                                        .replace(
+                                                "any reachable server in placement.only",
+                                                "this server, where it has to start first"),
+                                "Correct the options, fix this server, or import on another one.",
+                                e.problem().more()));
+            }
+            throw e;
+        }
     }
 
     private static HttpResponse preview(ImportPlan plan) {

@@ -11,7 +11,6 @@ import dev.belay.http.ProblemException;
 import dev.belay.http.RequestRate;
 import dev.belay.tls.SelfSignedCertificate;
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.http.javadsl.ConnectionContext;
@@ -37,7 +36,7 @@ public final class JoinPort {
     private final MembershipResource roster;
     private final Materializer materializer;
     private final RequestRate rate = new RequestRate(RATE, System::nanoTime);
-private final Handlers handlers = new Handlers();
+    private final Handlers handlers = new Handlers();
 
     private JoinPort(MembershipResource roster, Materializer materializer) {
         this.roster = roster;
@@ -83,6 +82,7 @@ private final Handlers handlers = new Handlers();
                     }
                     return handlers.submit(() -> roster.join(request.withEntity(body)));
                 })
-                .exceptionally(thrown -> Answers.problem(Faults.problem(thrown, "join request"), PATH));
+                .exceptionally(
+                        thrown -> Answers.problem(Faults.problem(thrown, "join request"), PATH));
     }
 }

@@ -30,7 +30,6 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
@@ -114,20 +113,16 @@ public record MembershipResource(ApiContext api, Members members) implements Res
         Query.of(request);
         var token = Secrets.joinToken();
         carry(
-                        Optional.of(Caller.of(request)),
-                        "create join token",
-                        new MembershipInput.Invite(Secrets.hash(token)),
-                        "Retrying is safe: an unused token expires within an hour");
-return Answers.json(
-                                201,
-                                new Ticket(
-                                        token
-                                                + api.endpoint()
-                                                        .joinPort()
-                                                        .map(it -> "." + it)
-                                                        .orElse(""),
-                                        ownAddress(),
-                                        Instant.now().plus(MembershipLife.TOKEN_LASTS)));
+                Optional.of(Caller.of(request)),
+                "create join token",
+                new MembershipInput.Invite(Secrets.hash(token)),
+                "Retrying is safe: an unused token expires within an hour");
+        return Answers.json(
+                201,
+                new Ticket(
+                        token + api.endpoint().joinPort().map(it -> "." + it).orElse(""),
+                        ownAddress(),
+                        Instant.now().plus(MembershipLife.TOKEN_LASTS)));
     }
 
     private String ownAddress() {
@@ -141,15 +136,14 @@ return Answers.json(
     private HttpResponse remove(String name, HttpRequest request) {
         Query.of(request);
         var node = name(name);
-        var roster = carry(
+        var roster =
+                carry(
                         Optional.of(Caller.of(request)),
                         "remove node " + node,
                         new MembershipInput.Remove(node, members.removalRefusal().apply(node)),
                         "Retrying is safe: removing a node twice has no further effect");
-return Answers.json(
-                                200,
-                                new Removal(
-                                        node, roster.nodes().stream().map(Member::name).toList()));
+        return Answers.json(
+                200, new Removal(node, roster.nodes().stream().map(Member::name).toList()));
     }
 
     private static ServerName name(String text) {
@@ -184,8 +178,7 @@ return Answers.json(
     }
 
     /** The new node gets its answer when its key is told: the others know by that whom to hear. */
-    private HttpResponse join(
-            MembershipInput.Enter wish, Optional<EncryptionInput.Admit> key) {
+    private HttpResponse join(MembershipInput.Enter wish, Optional<EncryptionInput.Admit> key) {
         var encryption = api.state(Singletons.ENCRYPTION);
         if (encryption.wanted() && key.isEmpty()) {
             throw new ProblemException(
@@ -200,7 +193,8 @@ return Answers.json(
             told.ifPresent(half -> mustBeHeard(encryption, half));
         }
         var leaving = wish.insteadOf().flatMap(members.removalRefusal());
-        var roster = carry(
+        var roster =
+                carry(
                         Optional.empty(),
                         "join node %s from %s".formatted(wish.name(), wish.address()),
                         new MembershipInput.Enter(
@@ -211,8 +205,8 @@ return Answers.json(
                                 wish.insteadOf(),
                                 leaving),
                         "Retrying is safe: the same token and name give the same result");
-var after = admitted(told);
-return Answers.json(200, Admission.of(roster, wish, after));
+        var after = admitted(told);
+        return Answers.json(200, Admission.of(roster, wish, after));
     }
 
     /** Before the node is in the list: there it would stay, and its token be used up. */
@@ -227,18 +221,20 @@ return Answers.json(200, Admission.of(roster, wish, after));
     private Optional<Encryption> admitted(Optional<EncryptionInput.Admit> key) {
         if (key.isEmpty()) {
             // The new node will read all that ever was, and must not follow what is over.
-            return Optional.of(api.state(Singletons.ENCRYPTION))
-                            .filter(past -> past.changes() > 0);
+            return Optional.of(api.state(Singletons.ENCRYPTION)).filter(past -> past.changes() > 0);
         }
-        return Optional.of(api.carrier()
-                .carry(
-                        new Carrier.Wish(
-                                "register key of " + key.get().node(),
-                                "/api/v1/cluster/encryption",
-                                "Retrying is safe: the same token and name give the same result",
-                                true),
-                        api.entities().request(Singletons.ENCRYPTION, key.get(), Optional.empty()),
-                        Carrier.conflict("Fix the problem and join again.")));
+        return Optional.of(
+                api.carrier()
+                        .carry(
+                                new Carrier.Wish(
+                                        "register key of " + key.get().node(),
+                                        "/api/v1/cluster/encryption",
+                                        "Retrying is safe: the same token and name give the same result",
+                                        true),
+                                api.entities()
+                                        .request(
+                                                Singletons.ENCRYPTION, key.get(), Optional.empty()),
+                                Carrier.conflict("Fix the problem and join again.")));
     }
 
     private static MembershipInput.Enter wish(Fields fields) {

@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
@@ -31,18 +30,20 @@ record BridgeResource(ApiContext api) implements Resource {
         Query.of(request);
         List<ServerName> asked =
                 api.reader().version() < SINCE ? List.of() : api.servers().reachable();
-        var answers = Handlers.await(api.servers()
-                .askEach(asked, ServerDesk.ListBridges::new, Duration.ofSeconds(1)));
-var servers = new TreeMap<String, Set<String>>();
-                    answers.forEach((server, answer) ->
-                            answer.names()
-                                    .forEach(name ->
-                                            servers.computeIfAbsent(name, _ -> new TreeSet<>())
-                                                    .add(server.value())));
-                    return api.show(
-                            servers.entrySet().stream()
-                                    .map(one ->
-                                            new Bridge(one.getKey(), List.copyOf(one.getValue())))
-                                    .toList());
+        var answers =
+                Handlers.await(
+                        api.servers()
+                                .askEach(
+                                        asked, ServerDesk.ListBridges::new, Duration.ofSeconds(1)));
+        var servers = new TreeMap<String, Set<String>>();
+        answers.forEach((server, answer) ->
+                answer.names()
+                        .forEach(name ->
+                                servers.computeIfAbsent(name, _ -> new TreeSet<>())
+                                        .add(server.value())));
+        return api.show(
+                servers.entrySet().stream()
+                        .map(one -> new Bridge(one.getKey(), List.copyOf(one.getValue())))
+                        .toList());
     }
 }

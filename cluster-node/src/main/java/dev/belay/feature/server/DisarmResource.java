@@ -16,8 +16,6 @@ import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -77,12 +75,13 @@ record DisarmResource(ApiContext api) implements Resource {
 
     private HttpResponse carry(
             Caller caller, String what, ClusterInput.Request wish, String repeat) {
-        var state = api.carrier()
-                .carry(
-                        new Carrier.Wish(what, "/api/v1/disarm", repeat, true),
-                        api.entities().request(wish, caller.asks(wish)),
-                        DisarmResource::refused);
-return Answers.json(200, DisarmView.of(state));
+        var state =
+                api.carrier()
+                        .carry(
+                                new Carrier.Wish(what, "/api/v1/disarm", repeat, true),
+                                api.entities().request(wish, caller.asks(wish)),
+                                DisarmResource::refused);
+        return Answers.json(200, DisarmView.of(state));
     }
 
     private static Problem refused(Reply.Refused<ClusterState> refused) {

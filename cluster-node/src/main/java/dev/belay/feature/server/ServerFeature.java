@@ -8,10 +8,8 @@ import dev.belay.feature.NodeContext;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
 import dev.belay.model.ServerName;
-import dev.belay.os.Failures;
 import dev.belay.persistence.raft.JournalException;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
@@ -20,7 +18,8 @@ public final class ServerFeature {
     private ServerFeature() {}
 
     public static Feature of(NodeContext node) {
-        return new Feature(api -> resources(api, name -> Handlers.start(() -> readmit(node, name))));
+        return new Feature(
+                api -> resources(api, name -> Handlers.start(() -> readmit(node, name))));
     }
 
     /**
@@ -36,7 +35,11 @@ public final class ServerFeature {
     }
 
     private static Reply<NodeInfo> readmit(NodeContext node, ServerName name) {
-try { Handlers.await(node.journal().readmit(name.value())); } catch (JournalException.Refused refused) { return Reply.conflict(String.valueOf(refused.getMessage())); }
-return new Reply.Done<>(new NodeLookup(node.reader()).node(name.value()));
-}
+        try {
+            Handlers.await(node.journal().readmit(name.value()));
+        } catch (JournalException.Refused refused) {
+            return Reply.conflict(String.valueOf(refused.getMessage()));
+        }
+        return new Reply.Done<>(new NodeLookup(node.reader()).node(name.value()));
+    }
 }

@@ -127,14 +127,15 @@ record ServerResource(
                         "/api/v1/servers/" + node.name(),
                         repeat,
                         true);
-        var carried = api.carrier()
-                .carry(
-                        wish,
-                        asked,
-                        Carrier.byReason(
-                                Code.SERVER_NOT_FOUND,
-                                "Check the server's status: belay server list, belay server show, or the 'explanation' field of GET /api/v1/servers."));
-return Answers.json(202, shown(carried, Caller.ROOT));
+        var carried =
+                api.carrier()
+                        .carry(
+                                wish,
+                                asked,
+                                Carrier.byReason(
+                                        Code.SERVER_NOT_FOUND,
+                                        "Check the server's status: belay server list, belay server show, or the 'explanation' field of GET /api/v1/servers."));
+        return Answers.json(202, shown(carried, Caller.ROOT));
     }
 
     private static Incarnation incarnation(NodeInfo server) {

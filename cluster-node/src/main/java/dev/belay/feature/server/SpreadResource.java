@@ -23,8 +23,6 @@ import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -97,12 +95,7 @@ record SpreadResource(ApiContext api) implements Resource {
                             }
                             progress.tell(Progress.succeeded(Map.of()));
                         });
-        return api.tasks()
-                        .answer(
-                                request,
-                                "Spread VMs",
-                                Optional.empty(),
-                                job.progress());
+        return api.tasks().answer(request, "Spread VMs", Optional.empty(), job.progress());
     }
 
     /** Returns when the VM is protected on its new server. */
@@ -110,9 +103,7 @@ record SpreadResource(ApiContext api) implements Resource {
         var name = new VmName(step.vm());
         var to = new ServerName(step.to());
         var request = new VmInput.Move(to);
-        if (api.carrier()
-                        .within(api.entities().request(name, request, caller.asks(request)))
-                        
+        if (api.carrier().within(api.entities().request(name, request, caller.asks(request)))
                 instanceof Reply.Refused<VmState>(_, var why)) {
             throw stopped(name, why);
         }

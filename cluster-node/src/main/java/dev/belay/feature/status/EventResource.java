@@ -13,8 +13,6 @@ import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import java.util.List;
 import java.util.OptionalLong;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.http.javadsl.marshalling.Marshaller;
@@ -70,12 +68,9 @@ final class EventResource extends AllDirectives implements Resource {
                                         ? Math.max(1, feed.newestOffset() - max + 1)
                                         : 1);
         var entries = Handlers.await(feed.read(from, max), limits.patience());
-var next = entries.isEmpty() ? from : entries.getLast().offset() + 1;
-                    return Answers.json(
-                            200,
-                            new Page(
-                                    entries.stream().filter(about).map(EventView::of).toList(),
-                                    next));
+        var next = entries.isEmpty() ? from : entries.getLast().offset() + 1;
+        return Answers.json(
+                200, new Page(entries.stream().filter(about).map(EventView::of).toList(), next));
     }
 
     private Route stream(HttpRequest request) {

@@ -18,7 +18,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
@@ -37,7 +36,7 @@ record LoadResource(ApiContext api) implements Resource {
         boolean wholeDay = wholeDay(request);
         var vm = VmResource.name(name);
         VmResource.find(api, vm);
-return samples(api.servers().reachable(), Optional.of(vm), wholeDay);
+        return samples(api.servers().reachable(), Optional.of(vm), wholeDay);
     }
 
     private HttpResponse ofServer(String name, HttpRequest request) {
@@ -60,19 +59,19 @@ return samples(api.servers().reachable(), Optional.of(vm), wholeDay);
         return Query.of(request, "day").flag("day", false);
     }
 
-    private HttpResponse samples(
-            List<ServerName> servers, Optional<VmName> vm, boolean wholeDay) {
-        var answers = Handlers.await(api.servers()
-                .<ServerDesk.LoadTold>askEach(
-                        api.reader().version() < SINCE ? List.of() : servers,
-                        replyTo -> new ServerDesk.AskLoad(vm, wholeDay, replyTo),
-                        TIMEOUT));
-// In the five minutes of a migration, two servers have a sample.
-                    var byTime = new TreeMap<Long, LoadSample>();
-                    answers.values()
-                            .forEach(answer ->
-                                    answer.samples()
-                                            .forEach(sample -> byTime.put(sample.at(), sample)));
-                    return Answers.json(200, List.copyOf(byTime.values()));
+    private HttpResponse samples(List<ServerName> servers, Optional<VmName> vm, boolean wholeDay) {
+        var answers =
+                Handlers.await(
+                        api.servers()
+                                .<ServerDesk.LoadTold>askEach(
+                                        api.reader().version() < SINCE ? List.of() : servers,
+                                        replyTo -> new ServerDesk.AskLoad(vm, wholeDay, replyTo),
+                                        TIMEOUT));
+        // In the five minutes of a migration, two servers have a sample.
+        var byTime = new TreeMap<Long, LoadSample>();
+        answers.values()
+                .forEach(answer ->
+                        answer.samples().forEach(sample -> byTime.put(sample.at(), sample)));
+        return Answers.json(200, List.copyOf(byTime.values()));
     }
 }

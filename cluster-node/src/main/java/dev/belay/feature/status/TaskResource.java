@@ -10,8 +10,6 @@ import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.http.Tasks;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 

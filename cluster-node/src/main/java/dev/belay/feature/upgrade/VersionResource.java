@@ -7,7 +7,6 @@ import dev.belay.http.Query;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import java.util.Optional;
-import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -29,16 +28,17 @@ record VersionResource(ApiContext api, Upgrade upgrade, Supplier<Optional<String
 
     private HttpResponse finish(HttpRequest request) {
         Query.of(request);
-        var versions = api.carrier()
-                .carry(
-                        new Carrier.Wish(
-                                "finish update",
-                                "/api/v1/cluster/version",
-                                "Retrying is safe: finishing an update twice has no further effect",
-                                true),
-                        upgrade.finish(),
-                        Carrier.conflict(
-                                "Update and start these nodes first. GET /api/v1/cluster/version lists each node's version."));
-return Answers.json(200, VersionView.of(versions, clusterId.get()));
+        var versions =
+                api.carrier()
+                        .carry(
+                                new Carrier.Wish(
+                                        "finish update",
+                                        "/api/v1/cluster/version",
+                                        "Retrying is safe: finishing an update twice has no further effect",
+                                        true),
+                                upgrade.finish(),
+                                Carrier.conflict(
+                                        "Update and start these nodes first. GET /api/v1/cluster/version lists each node's version."));
+        return Answers.json(200, VersionView.of(versions, clusterId.get()));
     }
 }

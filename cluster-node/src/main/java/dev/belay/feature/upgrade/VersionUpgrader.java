@@ -88,16 +88,18 @@ final class VersionUpgrader implements Upgrade {
 
     /** All nodes remember it first: one that goes back from here on would not start. */
     private Reply<Versions> raise(int to) {
-try {
-Handlers.await(Handlers.offload("remember-version", () -> rememberEverywhere(to)));
-// The journal takes one step at a time.
-for (int next = Math.min(to, journal.version() + 1); next <= to; next++) { Handlers.await(journal.raise(next)); }
-return new Reply.Done<>(versions());
-} catch (RuntimeException e) {
-LOG.warn("upgrade to cluster version {} failed: {}", to, e.toString());
-return Reply.conflict(String.valueOf(Failures.unwrap(e).getMessage()));
-}
-}
+        try {
+            Handlers.await(Handlers.offload("remember-version", () -> rememberEverywhere(to)));
+            // The journal takes one step at a time.
+            for (int next = Math.min(to, journal.version() + 1); next <= to; next++) {
+                Handlers.await(journal.raise(next));
+            }
+            return new Reply.Done<>(versions());
+        } catch (RuntimeException e) {
+            LOG.warn("upgrade to cluster version {} failed: {}", to, e.toString());
+            return Reply.conflict(String.valueOf(Failures.unwrap(e).getMessage()));
+        }
+    }
 
     private void rememberEverywhere(int version) {
         remember.accept(version);
@@ -118,7 +120,8 @@ return Reply.conflict(String.valueOf(Failures.unwrap(e).getMessage()));
         var builds = nodes.builds();
         var lacking = VersionRise.lacking(version, nodes.names(), builds);
         return lacking.isEmpty()
-                ? Handlers.start(() -> raise(VersionRise.target(builds.values()))) : CompletableFuture.completedFuture(
+                ? Handlers.start(() -> raise(VersionRise.target(builds.values())))
+                : CompletableFuture.completedFuture(
                         Reply.conflict(NodeVersions.behind(lacking, builds)));
     }
 

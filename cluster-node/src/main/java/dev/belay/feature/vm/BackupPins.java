@@ -7,16 +7,13 @@ import dev.belay.decision.backup.BackupLocks;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Carrier;
-import dev.belay.http.Faults;
 import dev.belay.http.ProblemException;
 import dev.belay.job.Progress;
 import dev.belay.model.VmSpec;
 import dev.belay.os.PeriodicTask;
-import dev.belay.os.Waiting;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import org.apache.pekko.stream.javadsl.Source;
@@ -34,21 +31,23 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, Carrier 
 
     /** Never fails, because a pin that stays behind expires. */
     public void unpin(String id) {
-try { request(new BackupLocks.UnlockBackup(id)); } catch (ProblemException _) {
-// Left to expire.
-}
-}
+        try {
+            request(new BackupLocks.UnlockBackup(id));
+        } catch (ProblemException _) {
+            // Left to expire.
+        }
+    }
 
     private void request(BackupLocks.Input input) {
         if (reader.version() < BackupLocks.SINCE) {
             return;
         }
-        var reply = carrier.answered(entities.request(Singletons.BACKUP_LOCKS, input, Optional.empty()));
-Carrier.done(
-                                reply,
-                                Carrier.conflict(
-                                        VmResource.UNCHANGED,
-                                        "Try again, or choose another backup."));
+        var reply =
+                carrier.answered(
+                        entities.request(Singletons.BACKUP_LOCKS, input, Optional.empty()));
+        Carrier.done(
+                reply,
+                Carrier.conflict(VmResource.UNCHANGED, "Try again, or choose another backup."));
     }
 
     /** Pins the backups that these VMs start from, while {@code commit} checks and stores them. */
@@ -68,16 +67,31 @@ Carrier.done(
     private <T> T around(String folder, Supplier<T> commit) {
         var id = UUID.randomUUID().toString();
         boolean isUnknown = false;
-try { pin(id, folder); return commit.get(); } catch (RuntimeException | Error e) { isUnknown = VmCreation.isUnknown(e); throw e; } finally {
-// A request with an unknown outcome may still be committed, so its pin is left to expire.
-if (!isUnknown) { unpin(id); } }
+        try {
+            pin(id, folder);
+            return commit.get();
+        } catch (RuntimeException | Error e) {
+            isUnknown = VmCreation.isUnknown(e);
+            throw e;
+        } finally {
+            // A request with an unknown outcome may still be committed, so its pin is left to
+            // expire.
+            if (!isUnknown) {
+                unpin(id);
+            }
+        }
     }
 
     /** Pins a backup before an operation starts, and until its progress stream ends. */
-    public Source<Progress, ?> during(
-            String folder, Supplier<Source<Progress, ?>> start) {
+    public Source<Progress, ?> during(String folder, Supplier<Source<Progress, ?>> start) {
         var id = UUID.randomUUID().toString();
-        try { pin(id, folder); return start.get().watchTermination((_, end) -> hold(id, folder, end)); } catch (RuntimeException e) { unpin(id); throw e; }
+        try {
+            pin(id, folder);
+            return start.get().watchTermination((_, end) -> hold(id, folder, end));
+        } catch (RuntimeException e) {
+            unpin(id);
+            throw e;
+        }
     }
 
     private CompletionStage<?> hold(String id, String folder, CompletionStage<?> end) {
@@ -89,6 +103,11 @@ if (!isUnknown) { unpin(id); } }
                         () -> BackupLocks.RENEWAL,
                         () -> pin(id, folder));
         renewal.start();
-        return end.whenCompleteAsync((_, _) -> { renewal.close(); unpin(id); }, Thread::startVirtualThread);
+        return end.whenCompleteAsync(
+                (_, _) -> {
+                    renewal.close();
+                    unpin(id);
+                },
+                Thread::startVirtualThread);
     }
 }

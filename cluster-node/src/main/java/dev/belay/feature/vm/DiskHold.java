@@ -10,9 +10,6 @@ import dev.belay.decision.access.Asked;
 import dev.belay.entity.Reply;
 import dev.belay.model.RunRight;
 import java.time.Instant;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 
 /** Tells a VM's entity about a {@link DiskJob}, so that planned changes wait for it. */
 public record DiskHold(ClusterReader reader, EntityRequests entities) {
@@ -31,9 +28,13 @@ public record DiskHold(ClusterReader reader, EntityRequests entities) {
         }
         var now = Instant.now();
         var hold = new VmInput.HoldDisks(new DiskJob(kind, copy, now));
-        try { Handlers.await(entities.request(copy.vm(), hold, new Asked(now, "Belay", "", "", "HoldDisks")), MAX_WAIT); } catch (RuntimeException _) {
-// The job runs without the hold.
-}
-return begun;
+        try {
+            Handlers.await(
+                    entities.request(copy.vm(), hold, new Asked(now, "Belay", "", "", "HoldDisks")),
+                    MAX_WAIT);
+        } catch (RuntimeException _) {
+            // The job runs without the hold.
+        }
+        return begun;
     }
 }

@@ -16,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
-import java.util.concurrent.CompletionStage;
 
 /** Checks a resize or revert with the servers first, since neither can be taken back. */
 record DiskPreflight(VmCreation creation) {
@@ -37,76 +36,71 @@ record DiskPreflight(VmCreation creation) {
                         .flatMap(one -> one.legs().stream())
                         .filter(creation.queries().servers().reachable()::contains)
                         .toList();
-        var answers = creation.queries()
-                .storage(vm);
-for (var server : mustAnswer) {
-                        if (!answers.containsKey(server)) {
-                            throw conflict(
-                                    "Server %s is not responding, and may be backing up '%s'"
-                                            .formatted(server, vm),
-                                    "Try again in a moment.");
-                        }
-                    }
-                    if (answers.values().stream().anyMatch(ServerDesk.StorageTold::isSaving)) {
-                        throw conflict(
-                                "A backup, snapshot or resize of '%s' is in progress".formatted(vm),
-                                "Try again when it has finished: belay tasks");
-                    }
-                    return answers;
+        var answers = creation.queries().storage(vm);
+        for (var server : mustAnswer) {
+            if (!answers.containsKey(server)) {
+                throw conflict(
+                        "Server %s is not responding, and may be backing up '%s'"
+                                .formatted(server, vm),
+                        "Try again in a moment.");
+            }
+        }
+        if (answers.values().stream().anyMatch(ServerDesk.StorageTold::isSaving)) {
+            throw conflict(
+                    "A backup, snapshot or resize of '%s' is in progress".formatted(vm),
+                    "Try again when it has finished: belay tasks");
+        }
+        return answers;
     }
 
     /** Each server with an up-to-date copy has to be able to hold the larger disks. */
     void growth(Vm vm, VmSpec needed) {
         var checks = Handlers.start(() -> creation.queries().check(needed));
-idle(needed.name());
-var answers = Handlers.await(checks);
-for (var server : vm.legs()) {
-                                var problems =
-                                        Optional.ofNullable(answers.get(server))
-                                                .map(Fitness::problems)
-                                                .orElse(List.of("It is not responding"));
-                                if (!problems.isEmpty()) {
-                                    throw conflict(
-                                            "Cannot resize the disks on %s. %s"
-                                                    .formatted(server, String.join(" ", problems)),
-                                            "Fix that, or choose a smaller size.");
-                                }
-                            }
+        idle(needed.name());
+        var answers = Handlers.await(checks);
+        for (var server : vm.legs()) {
+            var problems =
+                    Optional.ofNullable(answers.get(server))
+                            .map(Fitness::problems)
+                            .orElse(List.of("It is not responding"));
+            if (!problems.isEmpty()) {
+                throw conflict(
+                        "Cannot resize the disks on %s. %s"
+                                .formatted(server, String.join(" ", problems)),
+                        "Fix that, or choose a smaller size.");
+            }
+        }
     }
 
     /** The restored disks have to fit next to the old ones, and a running VM has to start again. */
     void revert(VmState.Present vm, VmSpec reverted, long restoredBytes) {
         var checks = Handlers.start(() -> creation.queries().check(reverted));
-var storage = idle(reverted.name());
-var answers = Handlers.await(checks);
-storage.forEach((server, told) -> {
-                                if (vm.vm().legs().contains(server)
-                                        && told.freeBytes()
-                                                .filter(free -> free < restoredBytes)
-                                                .isPresent()) {
-                                    throw conflict(
-                                            "The restored disks need %d MiB on %s, which has less free space"
-                                                    .formatted(restoredBytes >> 20, server),
-                                            "Free up space; belay vm disks lists orphaned disks.");
-                                }
-                            });
-                            var obstacles = new TreeSet<String>();
-                            for (var server : creation.reader().view().servers()) {
-                                var why =
-                                        Optional.ofNullable(answers.get(server.name()))
-                                                .map(fitness ->
-                                                        fitness.problems().stream().findFirst())
-                                                .orElse(Optional.of("not responding"))
-                                                .or(() -> Candidates.whyNoRestart(vm, server));
-                                if (why.isEmpty()) {
-                                    return;
-                                }
-                                obstacles.add(server.name() + ": " + Carrier.sentence(why.get()));
-                            }
-                            throw conflict(
-                                    "The reverted VM could not start. "
-                                            + String.join(" ", obstacles),
-                                    "Fix that on a server that has the snapshot or backup.");
+        var storage = idle(reverted.name());
+        var answers = Handlers.await(checks);
+        storage.forEach((server, told) -> {
+            if (vm.vm().legs().contains(server)
+                    && told.freeBytes().filter(free -> free < restoredBytes).isPresent()) {
+                throw conflict(
+                        "The restored disks need %d MiB on %s, which has less free space"
+                                .formatted(restoredBytes >> 20, server),
+                        "Free up space; belay vm disks lists orphaned disks.");
+            }
+        });
+        var obstacles = new TreeSet<String>();
+        for (var server : creation.reader().view().servers()) {
+            var why =
+                    Optional.ofNullable(answers.get(server.name()))
+                            .map(fitness -> fitness.problems().stream().findFirst())
+                            .orElse(Optional.of("not responding"))
+                            .or(() -> Candidates.whyNoRestart(vm, server));
+            if (why.isEmpty()) {
+                return;
+            }
+            obstacles.add(server.name() + ": " + Carrier.sentence(why.get()));
+        }
+        throw conflict(
+                "The reverted VM could not start. " + String.join(" ", obstacles),
+                "Fix that on a server that has the snapshot or backup.");
     }
 
     private static ProblemException conflict(String cause, String remedy) {

@@ -1,7 +1,6 @@
 package dev.belay.feature.vm;
 
 import dev.belay.http.Handlers;
-import java.util.stream.Collectors;
 import dev.belay.admin.EntityRequests;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.Past;
@@ -24,7 +23,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -48,14 +46,14 @@ public record DiskResource(ApiContext api) implements Resource {
         Query.of(request);
         var caller = Caller.of(request);
         var files = files();
-var states = states(files);
-return Answers.json(
-                                        200,
-                                        new Listed(
-                                                views(files, states).stream()
-                                                        .filter(file -> caller.mayAskFor(file.vm()))
-                                                        .toList(),
-                                                silent(files)));
+        var states = states(files);
+        return Answers.json(
+                200,
+                new Listed(
+                        views(files, states).stream()
+                                .filter(file -> caller.mayAskFor(file.vm()))
+                                .toList(),
+                        silent(files)));
     }
 
     /** Removes one file, which the request names as the list does. */
@@ -64,27 +62,27 @@ return Answers.json(
         var server = required(query, "server");
         var path = required(query, "path");
         var files = files();
-var file =
-                    files.entrySet().stream()
-                            .filter(entry -> entry.getKey().value().equals(server))
-                            .flatMap(entry -> entry.getValue().stream())
-                            .filter(one -> one.path().equals(path))
-                            .findFirst()
-                            .orElseThrow(() -> unknown(server, path));
-            return remove(new ServerName(server), file);
+        var file =
+                files.entrySet().stream()
+                        .filter(entry -> entry.getKey().value().equals(server))
+                        .flatMap(entry -> entry.getValue().stream())
+                        .filter(one -> one.path().equals(path))
+                        .findFirst()
+                        .orElseThrow(() -> unknown(server, path));
+        return remove(new ServerName(server), file);
     }
 
     private HttpResponse remove(ServerName server, DiskFile file) {
         var state = state(show(file.vm()));
-var view = view(server, file, state);
-                    if (!view.free()) {
-                        throw refusal(view.explanation());
-                    }
-                    var refused = new VmQueries(api).remove(server, file);
-refused.ifPresent(why -> {
-                                    throw refusal(why);
-                                });
-                                return Answers.json(200, view);
+        var view = view(server, file, state);
+        if (!view.free()) {
+            throw refusal(view.explanation());
+        }
+        var refused = new VmQueries(api).remove(server, file);
+        refused.ifPresent(why -> {
+            throw refusal(why);
+        });
+        return Answers.json(200, view);
     }
 
     private Map<ServerName, List<DiskFile>> files() {
@@ -133,27 +131,34 @@ refused.ifPresent(why -> {
                 .toList();
     }
 
-    private Map<VmName, Optional<VmState>> states(
-            Map<ServerName, List<DiskFile>> files) {
-var asked = new HashMap<VmName, CompletionStage<EntityRequests.Shown>>();
-files.values().stream().flatMap(List::stream).map(DiskFile::vm).distinct().forEach(vm -> asked.put(vm, show(vm)));
-var states = new HashMap<VmName, Optional<VmState>>();
-asked.forEach((vm, answer) -> states.put(vm, state(answer)));
-return states;
-}
+    private Map<VmName, Optional<VmState>> states(Map<ServerName, List<DiskFile>> files) {
+        var asked = new HashMap<VmName, CompletionStage<EntityRequests.Shown>>();
+        files.values().stream()
+                .flatMap(List::stream)
+                .map(DiskFile::vm)
+                .distinct()
+                .forEach(vm -> asked.put(vm, show(vm)));
+        var states = new HashMap<VmName, Optional<VmState>>();
+        asked.forEach((vm, answer) -> states.put(vm, state(answer)));
+        return states;
+    }
 
-private CompletionStage<EntityRequests.Shown> show(VmName vm) {
-return Handlers.withTimeout(api.entities().show(vm), api.limits().patience());
-}
+    private CompletionStage<EntityRequests.Shown> show(VmName vm) {
+        return Handlers.withTimeout(api.entities().show(vm), api.limits().patience());
+    }
 
     /**
      * The state of a VM, only if its entity told it: whoever knows less could give away what the VM
      * needs.
      */
     private Optional<VmState> state(CompletionStage<EntityRequests.Shown> answer) {
-try { var shown = Handlers.await(answer);
-return shown.current() ? Optional.of(shown.state()) : Optional.empty(); } catch (RuntimeException _) { return Optional.empty(); }
-}
+        try {
+            var shown = Handlers.await(answer);
+            return shown.current() ? Optional.of(shown.state()) : Optional.empty();
+        } catch (RuntimeException _) {
+            return Optional.empty();
+        }
+    }
 
     private static String required(Query query, String name) {
         return query.text(name)

@@ -10,7 +10,6 @@ import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.replica.GuestDoor;
 import dev.belay.server.GuestStreams;
-import java.util.concurrent.CompletionStage;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.http.javadsl.model.AttributeKeys;
 import org.apache.pekko.http.javadsl.model.ContentTypes;
@@ -52,29 +51,28 @@ record GuestResource(ApiContext api) implements Resource {
     private HttpResponse screenshot(String vm, HttpRequest request) {
         Query.of(request);
         var guest = open(vm, GuestDoor.PICTURE);
-return HttpResponse.create()
-                                .addHeader(RawHeader.create("Cache-Control", "no-store"))
-                                .withEntity(
-                                        HttpEntities.createChunked(
-                                                MediaTypes.IMAGE_PNG.toContentType(),
-                                                guest.listening()));
+        return HttpResponse.create()
+                .addHeader(RawHeader.create("Cache-Control", "no-store"))
+                .withEntity(
+                        HttpEntities.createChunked(
+                                MediaTypes.IMAGE_PNG.toContentType(), guest.listening()));
     }
 
     private HttpResponse addresses(String vm, HttpRequest request) {
         Query.of(request);
         var guest = open(vm, GuestDoor.ADDRESSES);
-return HttpResponse.create()
-                                .withEntity(
-                                        HttpEntities.createChunked(
-                                                ContentTypes.APPLICATION_JSON, guest.listening()));
+        return HttpResponse.create()
+                .withEntity(
+                        HttpEntities.createChunked(
+                                ContentTypes.APPLICATION_JSON, guest.listening()));
     }
 
     private HttpResponse talk(String vm, GuestDoor door, HttpRequest request) {
         Query.of(request);
         var upgrade = request.getAttribute(AttributeKeys.webSocketUpgrade);
         var guest = open(vm, door);
-return upgrade.map(wanted -> answer(wanted, guest, request))
-                                .orElseThrow(() -> noWebSocket(door));
+        return upgrade.map(wanted -> answer(wanted, guest, request))
+                .orElseThrow(() -> noWebSocket(door));
     }
 
     private static HttpResponse answer(
@@ -109,12 +107,12 @@ return upgrade.map(wanted -> answer(wanted, guest, request))
     private GuestStreams open(String name, GuestDoor door) {
         var vm = VmResource.name(name);
         var there = VmResource.find(api, vm);
-var opened = api.carrier().within(new VmQueries(api).open(there, door));
-return Carrier.done(
-                                opened,
-                                Carrier.conflict(
-                                        "Check the VM's status: belay vm show %s, or GET /api/v1/vms/%s."
-                                                .formatted(vm, vm)));
+        var opened = api.carrier().within(new VmQueries(api).open(there, door));
+        return Carrier.done(
+                opened,
+                Carrier.conflict(
+                        "Check the VM's status: belay vm show %s, or GET /api/v1/vms/%s."
+                                .formatted(vm, vm)));
     }
 
     private static ProblemException noWebSocket(GuestDoor door) {

@@ -2,13 +2,9 @@ package dev.belay.feature.vm;
 
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
-import dev.belay.os.Failures;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 
 /**
  * Checks VMs one at a time, and asks again if a server answers late. A server that has just copied
@@ -20,17 +16,24 @@ final class SerialChecks {
 
     private SerialChecks() {}
 
-    static <A, B> List<B> all(
-            List<A> items, Function<A, B> check) {
-return items.stream().map(item -> retrying(() -> check.apply(item))).toList();
-}
+    static <A, B> List<B> all(List<A> items, Function<A, B> check) {
+        return items.stream().map(item -> retrying(() -> check.apply(item))).toList();
+    }
 
-    private static <B> B retrying(
-            Supplier<B> check) {
-for (int attempt = 1; ; attempt++) { try { return check.get(); } catch (ProblemException e) { if (attempt == MAX_ATTEMPTS || !isLate(e.problem())) { throw e; } } }
-}
+    private static <B> B retrying(Supplier<B> check) {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                return check.get();
+            } catch (ProblemException e) {
+                if (attempt == MAX_ATTEMPTS || !isLate(e.problem())) {
+                    throw e;
+                }
+            }
+        }
+    }
 
     private static boolean isLate(Problem problem) {
-return problem.code() == Problem.Code.NOT_ANSWERING || problem.detail().contains(VmQueries.SILENT.problems().getFirst());
-}
+        return problem.code() == Problem.Code.NOT_ANSWERING
+                || problem.detail().contains(VmQueries.SILENT.problems().getFirst());
+    }
 }

@@ -20,7 +20,6 @@ import dev.belay.model.RunRight;
 import dev.belay.os.Failures;
 import dev.belay.server.ServerDesk;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
@@ -40,18 +39,13 @@ record VerifyResource(ApiContext api) implements Resource {
         boolean repair = Query.of(request, "repair").flag("repair", true);
         var vm = VmResource.name(name);
         var state = VmResource.find(api, vm);
-var begun = begin(state, repair);
-var lines = Carrier.done(
-                                begun,
-                                Carrier.conflict(
-                                        "Check the VM's status: belay vm show %s.".formatted(vm)));
-return Answers.progress(
-                                api.tasks()
-                                        .track(
-                                                "verifyVm",
-                                                "Verify " + vm,
-                                                Optional.of(vm),
-                                                lines));
+        var begun = begin(state, repair);
+        var lines =
+                Carrier.done(
+                        begun,
+                        Carrier.conflict("Check the VM's status: belay vm show %s.".formatted(vm)));
+        return Answers.progress(
+                api.tasks().track("verifyVm", "Verify " + vm, Optional.of(vm), lines));
     }
 
     private Reply<Source<Progress, ?>> begin(VmState.Present vm, boolean repair) {
@@ -65,9 +59,11 @@ return Answers.progress(
         }
         var primary = Rights.right(vm).orElseThrow();
         var prepared = open(Rights.secondary(vm).orElseThrow(), repair);
-if (!(prepared instanceof Reply.Done<Source<Progress, ?>>(var peer))) { return prepared; }
-var hold = new DiskHold(api.reader(), api.entities());
-return joined(peer, hold.after(open(primary, repair), DiskJob.Kind.VERIFICATION, primary));
+        if (!(prepared instanceof Reply.Done<Source<Progress, ?>>(var peer))) {
+            return prepared;
+        }
+        var hold = new DiskHold(api.reader(), api.entities());
+        return joined(peer, hold.after(open(primary, repair), DiskJob.Kind.VERIFICATION, primary));
     }
 
     /** The peer's stream is empty, but stays open until somebody reads it. */
@@ -83,7 +79,7 @@ return joined(peer, hold.after(open(primary, repair), DiskJob.Kind.VERIFICATION,
                                 replica.server(),
                                 replyTo -> new ServerDesk.VerifyDisks(replica, repair, replyTo));
         var reply = namingTheServer(replica, Handlers.withTimeout(opened, api.limits().patience()));
-return reply.map(ProgressLines::decode);
+        return reply.map(ProgressLines::decode);
     }
 
     /** The usual message for a timeout would point to the quorum. */
@@ -94,7 +90,11 @@ return reply.map(ProgressLines::decode);
                         "Server %s, which has a copy of the disks of VM '%s', did not respond."
                                 .formatted(replica.server(), replica.vm()),
                         "Check it with 'belay server list', and try again when the VM is protected.");
-        try { return Handlers.await(answer); } catch (RuntimeException e) { throw Failures.unwrap(e) instanceof TimeoutException ? new ProblemException(silent) : e; }
+        try {
+            return Handlers.await(answer);
+        } catch (RuntimeException e) {
+            throw Failures.unwrap(e) instanceof TimeoutException ? new ProblemException(silent) : e;
+        }
     }
 
     private static Optional<String> refusal(VmState.Present state) {

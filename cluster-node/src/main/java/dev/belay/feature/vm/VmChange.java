@@ -21,9 +21,6 @@ import dev.belay.replica.Fitness;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.util.stream.Stream;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
@@ -104,21 +101,22 @@ record VmChange(VmCreation creation) {
         }
         var warnings = new ArrayList<>(DeviceIdentity.warnings(requested, wish, now));
         var examined = examined(vm.vm(), wish);
-requireMedia(vm, examined.spec());
-if (Rights.right(vm).isPresent() && DiskGrowth.grows(now, examined.spec())) { new DiskPreflight(creation).growth(vm.vm(), withoutSpentImages(vm.vm(), examined.spec())); }
-warnings.addAll(examined.warnings());
-var make = ReplacedDisks.withReattachWarnings(vm.vm(), new VmCreation.Make(examined.spec(), warnings));
-var state = creation.requests()
-                                .carry(
-                                        now.name(),
-                                        new VmInput.Change(make.spec(), Optional.of(now)));
-return Answers.json(
-                                                202,
-                                                VmView.of(
-                                                                now.name(),
-                                                                state,
-                                                                creation.reader().view())
-                                                        .withWarnings(make.warnings()));
+        requireMedia(vm, examined.spec());
+        if (Rights.right(vm).isPresent() && DiskGrowth.grows(now, examined.spec())) {
+            new DiskPreflight(creation)
+                    .growth(vm.vm(), withoutSpentImages(vm.vm(), examined.spec()));
+        }
+        warnings.addAll(examined.warnings());
+        var make =
+                ReplacedDisks.withReattachWarnings(
+                        vm.vm(), new VmCreation.Make(examined.spec(), warnings));
+        var state =
+                creation.requests()
+                        .carry(now.name(), new VmInput.Change(make.spec(), Optional.of(now)));
+        return Answers.json(
+                202,
+                VmView.of(now.name(), state, creation.reader().view())
+                        .withWarnings(make.warnings()));
     }
 
     /** A medium is put in at once, so the server that runs the VM has to have it. */
@@ -129,7 +127,9 @@ return Answers.json(
                         .flatMap(drive -> drive.image().stream())
                         .toList();
         var server = Rights.right(vm).map(RunRight::server);
-        if (!media.isEmpty() && server.isPresent()) { refuseMissing(server.get(), media, creation.queries().check(spec).get(server.get())); }
+        if (!media.isEmpty() && server.isPresent()) {
+            refuseMissing(server.get(), media, creation.queries().check(spec).get(server.get()));
+        }
     }
 
     private static void refuseMissing(
@@ -175,10 +175,12 @@ return Answers.json(
                                 wish.withUnseenOf(now)
                                         .withLatencyBudgetMillis(now.latencyBudgetMillis())
                                         .withShutdown(now.shutdown()));
-        if (asBefore) { return new VmCreation.Make(wish, creation.unknownPredecessors(wish, List.of())); }
-var make = creation.examine(wish, withoutSpentImages(vm, wish), List.of());
-creation.keepingSizes(make.spec());
-return make;
+        if (asBefore) {
+            return new VmCreation.Make(wish, creation.unknownPredecessors(wish, List.of()));
+        }
+        var make = creation.examine(wish, withoutSpentImages(vm, wish), List.of());
+        creation.keepingSizes(make.spec());
+        return make;
     }
 
     /**

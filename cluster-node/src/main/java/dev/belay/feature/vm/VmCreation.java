@@ -27,14 +27,11 @@ import dev.belay.os.Failures;
 import dev.belay.replica.Fitness;
 import dev.belay.spec.CloudInitReader;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -99,13 +96,14 @@ record VmCreation(
                     .noneMatch(node -> node.role().equals("server") && node.reachable())) {
                 throw new ProblemException(Faults.notAnswering(new TimeoutException()));
             }
-            Handlers.map(specs.all(),
-                            spec ->
-                                    naming(
-                                            spec,
-                                            specs,
-                                            () -> examine(withUsualHardware(spec), specs.all())));
-return HttpResponse.create().withStatus(204);
+            Handlers.map(
+                    specs.all(),
+                    spec ->
+                            naming(
+                                    spec,
+                                    specs,
+                                    () -> examine(withUsualHardware(spec), specs.all())));
+            return HttpResponse.create().withStatus(204);
         }
         return pins().around(specs.all(), () -> create(specs, disks, start, ifMissing));
     }
@@ -123,9 +121,13 @@ return HttpResponse.create().withStatus(204);
                             .formatted(disks.from().get(), specs.all().size()),
                     "Create that VM in a separate request.");
         }
-var plans = Handlers.map(specs.all(),
+        var plans =
+                Handlers.map(
+                        specs.all(),
                         spec -> naming(spec, specs, () -> plan(spec, specs.all(), ifMissing)));
-return specs.several() ? Answers.json(201, makeAll(plans, start, disks)) : makeOne(specs.all().getFirst(), plans.getFirst(), start, ifMissing, disks);
+        return specs.several()
+                ? Answers.json(201, makeAll(plans, start, disks))
+                : makeOne(specs.all().getFirst(), plans.getFirst(), start, ifMissing, disks);
     }
 
     /** Checks VMs that another feature describes. */
@@ -139,7 +141,7 @@ return specs.several() ? Answers.json(201, makeAll(plans, start, disks)) : makeO
     List<VmView> createStopped(List<VmSpec> wished) {
         var none = OldDisks.of(new Query(Map.of()));
         var plans = planAll(wished);
-return makeAll(plans, false, none);
+        return makeAll(plans, false, none);
     }
 
     private SpecBody.Specs withImages(SpecBody.Specs wished) {
@@ -173,16 +175,21 @@ return makeAll(plans, false, none);
     }
 
     /** In a request for several VMs, puts the VM's name before the problem. */
-    private static <T> T naming(
-            VmSpec spec, SpecBody.Specs specs, Supplier<T> work) {
-try { return work.get(); } catch (ProblemException e) { throw specs.several() ? new ProblemException(e.problem().with("VM '%s': ".formatted(spec.name()), "")) : e; }
-}
+    private static <T> T naming(VmSpec spec, SpecBody.Specs specs, Supplier<T> work) {
+        try {
+            return work.get();
+        } catch (ProblemException e) {
+            throw specs.several()
+                    ? new ProblemException(e.problem().with("VM '%s': ".formatted(spec.name()), ""))
+                    : e;
+        }
+    }
 
     private Plan plan(VmSpec spec, List<VmSpec> together, boolean ifMissing) {
         var there = existing(spec);
-return there.isPresent()
-                                ? keep(there.get(), spec, ifMissing)
-                                : examine(withUsualHardware(spec), together);
+        return there.isPresent()
+                ? keep(there.get(), spec, ifMissing)
+                : examine(withUsualHardware(spec), together);
     }
 
     /** A new VM has a screen, unless its user wants none or a node is too old to know of any. */
@@ -215,15 +222,15 @@ return there.isPresent()
      */
     VmState earlier(VmName name) {
         var shown = carrier.answered(entities.show(name));
-if (!shown.current()) {
-                        throw new ProblemException(Faults.notAnswering(new TimeoutException()));
-                    }
-                    return shown.state();
+        if (!shown.current()) {
+            throw new ProblemException(Faults.notAnswering(new TimeoutException()));
+        }
+        return shown.state();
     }
 
     private Optional<Present> shown(VmName name) {
         var shown = carrier.answered(entities.show(name));
-return shown.state() instanceof Present vm ? Optional.of(vm) : Optional.empty();
+        return shown.state() instanceof Present vm ? Optional.of(vm) : Optional.empty();
     }
 
     private static Plan keep(Present there, VmSpec spec, boolean ifMissing) {
@@ -248,9 +255,8 @@ return shown.state() instanceof Present vm ? Optional.of(vm) : Optional.empty();
         refuseConflicts(spec, together);
         new NewHardware(reader).requireSupported(spec);
         var answers = queries.check(needed);
-servers.refuseIfNoneFits(spec, answers);
-                    return new Make(
-                            FileFormats.fix(spec, answers), warnings(spec, together, answers));
+        servers.refuseIfNoneFits(spec, answers);
+        return new Make(FileFormats.fix(spec, answers), warnings(spec, together, answers));
     }
 
     void refuseConflicts(VmSpec spec, List<VmSpec> together) {
@@ -331,25 +337,33 @@ servers.refuseIfNoneFits(spec, answers);
 
     private HttpResponse makeOne(
             VmSpec requested, Plan plan, boolean start, boolean ifMissing, OldDisks disks) {
-try {
-var view = execute(plan, start, disks);
-return plan instanceof Keep ? Answers.json(200, view) : Answers.json(201, view, Location.create(Uri.create("/api/v1/vms/" + view.name())));
-} catch (ProblemException e) {
-if (e.problem().code() != Code.NAME_TAKEN) { throw e; }
-// The name was taken meanwhile, by another client or an earlier try of this request.
-var there = shown(requested.name()).orElseThrow(() -> e);
-return Answers.json(200, execute(keep(there, requested, ifMissing), false, disks));
-}
-}
+        try {
+            var view = execute(plan, start, disks);
+            return plan instanceof Keep
+                    ? Answers.json(200, view)
+                    : Answers.json(
+                            201, view, Location.create(Uri.create("/api/v1/vms/" + view.name())));
+        } catch (ProblemException e) {
+            if (e.problem().code() != Code.NAME_TAKEN) {
+                throw e;
+            }
+            // The name was taken meanwhile, by another client or an earlier try of this request.
+            var there = shown(requested.name()).orElseThrow(() -> e);
+            return Answers.json(200, execute(keep(there, requested, ifMissing), false, disks));
+        }
+    }
 
-private VmView execute(Plan plan, boolean start, OldDisks disks) {
-return switch (plan) { case Make make -> make(make, start, disks); case Keep(var vm) -> view(vm); };
-}
+    private VmView execute(Plan plan, boolean start, OldDisks disks) {
+        return switch (plan) {
+            case Make make -> make(make, start, disks);
+            case Keep(var vm) -> view(vm);
+        };
+    }
 
     private VmView make(Make make, boolean start, OldDisks disks) {
         var wish = request(make.spec(), start, disks);
-var state = requests.carry(make.spec().name(), wish);
-return view(make, state);
+        var state = requests.carry(make.spec().name(), wish);
+        return view(make, state);
     }
 
     private VmInput.Request request(VmSpec spec, boolean start, OldDisks disks) {
@@ -358,19 +372,20 @@ return view(make, state);
         }
         var whose = disks.from().orElse(spec.name());
         var listing = Handlers.start(queries::diskFiles);
-var state = earlier(whose);
-var files = Handlers.await(listing);
-var left = OldDisks.left(whose, state, files);
-                            DroppedImages.refuseSmaller(
-                                    spec, whose, disks.meant(left.remains()), files);
-                            return disks.create(spec, start, left);
+        var state = earlier(whose);
+        var files = Handlers.await(listing);
+        var left = OldDisks.left(whose, state, files);
+        DroppedImages.refuseSmaller(spec, whose, disks.meant(left.remains()), files);
+        return disks.create(spec, start, left);
     }
 
     /** Fails if a disk that exists would get a smaller size in place of its image. */
     void keepingSizes(VmSpec wish) {
         var there = shown(wish.name());
-var before = there.map(vm -> DroppedImages.of(vm.vm())).orElse(List.of());
-                    if (DroppedImages.any(wish, before)) { DroppedImages.refuseSmaller(wish, wish.name(), before, queries.diskFiles()); }
+        var before = there.map(vm -> DroppedImages.of(vm.vm())).orElse(List.of());
+        if (DroppedImages.any(wish, before)) {
+            DroppedImages.refuseSmaller(wish, wish.name(), before, queries.diskFiles());
+        }
     }
 
     /**
@@ -380,8 +395,11 @@ var before = there.map(vm -> DroppedImages.of(vm.vm())).orElse(List.of());
     private VmView view(Make make, VmState state) {
         var view = VmView.of(make.spec().name(), state, reader.view());
         boolean mayHaveLeft = state instanceof Present vm && !vm.vm().past().kept().isEmpty();
-        var left = mayHaveLeft ? OldDisks.left(state, queries.diskFiles()).stream() : Stream.<String>empty();
-return view.withWarnings(Stream.concat(left, make.warnings().stream()).toList());
+        var left =
+                mayHaveLeft
+                        ? OldDisks.left(state, queries.diskFiles()).stream()
+                        : Stream.<String>empty();
+        return view.withWarnings(Stream.concat(left, make.warnings().stream()).toList());
     }
 
     private VmView view(Present vm) {
@@ -391,16 +409,25 @@ return view.withWarnings(Stream.concat(left, make.warnings().stream()).toList())
     // --- Several -------------------------------------------------------------------------------
 
     private List<VmView> makeAll(List<Plan> plans, boolean start, OldDisks disks) {
-var made = Handlers.runAll(plans, plan -> execute(plan, false, disks));
-try { made.forEach(Handlers::await); } catch (RuntimeException e) { throw takeAway(plans, made, e); }
-// One at a time: each placement sees the previous one, so the VMs spread over the servers.
-return plans.stream().map(plan -> start(plan, start)).toList();
-}
+        var made = Handlers.runAll(plans, plan -> execute(plan, false, disks));
+        try {
+            made.forEach(Handlers::await);
+        } catch (RuntimeException e) {
+            throw takeAway(plans, made, e);
+        }
+        // One at a time: each placement sees the previous one, so the VMs spread over the servers.
+        return plans.stream().map(plan -> start(plan, start)).toList();
+    }
 
     private VmView start(Plan plan, boolean start) {
         return switch (plan) {
             case Keep(var vm) -> view(vm);
-            case Make make -> view(make, start ? requests.carry(make.spec().name(), new VmInput.Start()) : Handlers.await(entities.show(make.spec().name())).state());
+            case Make make ->
+                    view(
+                            make,
+                            start
+                                    ? requests.carry(make.spec().name(), new VmInput.Start())
+                                    : Handlers.await(entities.show(make.spec().name())).state());
         };
     }
 
@@ -421,9 +448,16 @@ return plans.stream().map(plan -> start(plan, start)).toList();
                 }
             }
         }
-        var deleted = Handlers.runAll(names, name -> requests.carry(name, new VmInput.Delete(true)));
-var still = IntStream.range(0, names.size()).filter(i -> deleted.get(i).isCompletedExceptionally()).mapToObj(i -> names.get(i).value()).toList();
-return failure instanceof ProblemException e ? new ProblemException(e.problem().with("", whatIsLeft(still, unsure))) : failure;
+        var deleted =
+                Handlers.runAll(names, name -> requests.carry(name, new VmInput.Delete(true)));
+        var still =
+                IntStream.range(0, names.size())
+                        .filter(i -> deleted.get(i).isCompletedExceptionally())
+                        .mapToObj(i -> names.get(i).value())
+                        .toList();
+        return failure instanceof ProblemException e
+                ? new ProblemException(e.problem().with("", whatIsLeft(still, unsure)))
+                : failure;
     }
 
     /**

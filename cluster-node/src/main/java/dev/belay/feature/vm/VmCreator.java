@@ -8,7 +8,6 @@ import dev.belay.http.Caller;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import java.util.List;
-import java.util.concurrent.CompletionStage;
 
 /** Lets other features create stopped VMs, with the same checks as the API's own route. */
 public final class VmCreator {
@@ -26,7 +25,7 @@ public final class VmCreator {
     /** Creates all or none, and returns the warnings for each. */
     public List<List<String>> create(List<VmSpec> specs) {
         var views = creation.createStopped(specs);
-return views.stream().map(VmView::warnings).toList();
+        return views.stream().map(VmView::warnings).toList();
     }
 
     /**
@@ -41,11 +40,13 @@ return views.stream().map(VmView::warnings).toList();
      * Returns the disks of deleted VMs with this name whose files still exist, the latest first.
      */
     public VmInput.Left orphanedDisks(VmName vm) {
-var files = Handlers.start(creation.queries()::diskFiles);
-var state = creation.earlier(vm);
-if (state instanceof VmState.Present namesake) { state = new VmState.Absent(namesake.vm().epoch(), namesake.vm().past().kept()); }
-return OldDisks.left(vm, state, Handlers.await(files));
-}
+        var files = Handlers.start(creation.queries()::diskFiles);
+        var state = creation.earlier(vm);
+        if (state instanceof VmState.Present namesake) {
+            state = new VmState.Absent(namesake.vm().epoch(), namesake.vm().past().kept());
+        }
+        return OldDisks.left(vm, state, Handlers.await(files));
+    }
 
     /** Sends a request that the caller has checked. */
     public VmState request(VmName vm, VmInput.Request request) {

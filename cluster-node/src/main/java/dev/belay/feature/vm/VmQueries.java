@@ -57,38 +57,41 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
     /** Returns what each reachable server has against a specification. */
     Map<ServerName, Fitness> check(VmSpec spec) {
         var asked = servers.reachable();
-        var answers = Handlers.await(servers.<Fitness>askEach(
-                        asked,
-                        replyTo -> new ServerDesk.Check(spec, replyTo),
-                        ServerQueries.TIMEOUT));
-return asked.stream()
-                                .collect(
-                                        Collectors.toMap(
-                                                server -> server,
-                                                server -> answers.getOrDefault(server, SILENT)));
+        var answers =
+                Handlers.await(
+                        servers.<Fitness>askEach(
+                                asked,
+                                replyTo -> new ServerDesk.Check(spec, replyTo),
+                                ServerQueries.TIMEOUT));
+        return asked.stream()
+                .collect(
+                        Collectors.toMap(
+                                server -> server, server -> answers.getOrDefault(server, SILENT)));
     }
 
     /** Returns the files of mirrored disks on each server that answers. */
     Map<ServerName, List<DiskFile>> diskFiles() {
         var answers = Handlers.await(servers.askAll(ServerDesk.ListDisks::new));
-return answers.entrySet().stream()
-                                .collect(
-                                        Collectors.toMap(
-                                                Map.Entry::getKey,
-                                                answer -> answer.getValue().files()));
+        return answers.entrySet().stream()
+                .collect(Collectors.toMap(Map.Entry::getKey, answer -> answer.getValue().files()));
     }
 
     /** Returns why the server kept the file; empty: it is gone. */
     Optional<String> remove(ServerName server, DiskFile file) {
-        return Handlers.await(servers.<ServerDesk.DiskRemoved>ask(
-                        server, replyTo -> new ServerDesk.RemoveDisk(file, replyTo), REMOVE_TIMEOUT)).refusal();
+        return Handlers.await(
+                        servers.<ServerDesk.DiskRemoved>ask(
+                                server,
+                                replyTo -> new ServerDesk.RemoveDisk(file, replyTo),
+                                REMOVE_TIMEOUT))
+                .refusal();
     }
 
     /** Returns what lockstep costs the VM; empty if it is not in lockstep. */
     Optional<LockstepFigures> lockstep(Present vm) {
-        var answer = this.<ServerDesk.Measured>askPrimary(
+        var answer =
+                this.<ServerDesk.Measured>askPrimary(
                         vm, replyTo -> new ServerDesk.Measure(vm.vm().spec().name(), replyTo));
-return answer.flatMap(ServerDesk.Measured::figures);
+        return answer.flatMap(ServerDesk.Measured::figures);
     }
 
     /**
@@ -99,25 +102,28 @@ return answer.flatMap(ServerDesk.Measured::figures);
         if (!spec.guestAgent() || reader.versionRefusal(GUEST_ACCESS_SINCE).isPresent()) {
             return Optional.empty();
         }
-        var answer = this.<ServerDesk.ClockTold>askPrimary(
+        var answer =
+                this.<ServerDesk.ClockTold>askPrimary(
                         vm, replyTo -> new ServerDesk.AskClock(spec.name(), replyTo));
-return answer.flatMap(ServerDesk.ClockTold::lag);
+        return answer.flatMap(ServerDesk.ClockTold::lag);
     }
 
-    private <A> Optional<A> askPrimary(
-            Present vm, ServerQueries.Question<A> question) {
+    private <A> Optional<A> askPrimary(Present vm, ServerQueries.Question<A> question) {
         List<ServerName> primary =
                 vm instanceof VmState.Lockstep pair ? List.of(pair.primary().server()) : List.of();
         var answers = Handlers.await(servers.askEach(primary, question, FIGURES_TIMEOUT));
-return answers.values().stream().findFirst();
+        return answers.values().stream().findFirst();
     }
 
     /** Returns the servers' estimates for those of the VMs that are starting or syncing. */
     Outlook outlook(Collection<Present> vms) {
-        var answers = Handlers.await(servers.askEach(busyServers(vms), ServerDesk.AskOutlook::new, FIGURES_TIMEOUT));
-return answers.values().stream()
-                                .map(ServerDesk.OutlookTold::outlook)
-                                .reduce(Outlook.NONE, Outlook::and);
+        var answers =
+                Handlers.await(
+                        servers.askEach(
+                                busyServers(vms), ServerDesk.AskOutlook::new, FIGURES_TIMEOUT));
+        return answers.values().stream()
+                .map(ServerDesk.OutlookTold::outlook)
+                .reduce(Outlook.NONE, Outlook::and);
     }
 
     /** Returns the progress in bytes of those of the VMs that are starting or syncing. */
@@ -125,10 +131,13 @@ return answers.values().stream()
         if (reader.versionRefusal(TRANSFERS_SINCE).isPresent()) {
             return Map.of();
         }
-        var answers = Handlers.await(servers.askEach(busyServers(vms), ServerDesk.ListTransfers::new, FIGURES_TIMEOUT));
-var all = new HashMap<VmName, Transfer>();
-                    answers.values().forEach(answer -> all.putAll(answer.transfers()));
-                    return all;
+        var answers =
+                Handlers.await(
+                        servers.askEach(
+                                busyServers(vms), ServerDesk.ListTransfers::new, FIGURES_TIMEOUT));
+        var all = new HashMap<VmName, Transfer>();
+        answers.values().forEach(answer -> all.putAll(answer.transfers()));
+        return all;
     }
 
     private static Set<ServerName> busyServers(Collection<Present> vms) {
@@ -141,14 +150,16 @@ var all = new HashMap<VmName, Transfer>();
 
     /** Reads the console from the server that runs the VM, or else from the last that did. */
     Optional<ConsoleSelection.Console> console(Present vm) {
-        var answers = Handlers.await(servers.<ServerDesk.ConsoleRead>askEach(
-                        servers.reachable(),
-                        replyTo -> new ServerDesk.ReadConsole(vm.vm().spec().name(), replyTo),
-                        CONSOLE_TIMEOUT));
-var logs = new HashMap<ServerName, ConsoleLog>();
-                    answers.forEach((server, answer) ->
-                            answer.log().ifPresent(log -> logs.put(server, log)));
-                    return ConsoleSelection.newest(logs, Rights.right(vm).map(RunRight::server));
+        var answers =
+                Handlers.await(
+                        servers.<ServerDesk.ConsoleRead>askEach(
+                                servers.reachable(),
+                                replyTo ->
+                                        new ServerDesk.ReadConsole(vm.vm().spec().name(), replyTo),
+                                CONSOLE_TIMEOUT));
+        var logs = new HashMap<ServerName, ConsoleLog>();
+        answers.forEach((server, answer) -> answer.log().ifPresent(log -> logs.put(server, log)));
+        return ConsoleSelection.newest(logs, Rights.right(vm).map(RunRight::server));
     }
 
     /** Opens a stream to the guest, on whichever server runs it. */

@@ -8,29 +8,24 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.model.VmName;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
  * Stops a VM and starts it again. Both requests are stored before the answer, so nobody has to wait
  * for the guest.
  */
-record VmReboot(
-        VmName vm,
-        VmCreation.Requests requests,
-        Supplier<VmState.Present> current) {
+record VmReboot(VmName vm, VmCreation.Requests requests, Supplier<VmState.Present> current) {
     private static final int POLLS = 100;
     private static final long POLL_MILLIS = 100;
 
     VmState run(boolean kill) {
-        if (current.get() instanceof VmState.Stopped) {throw new ProblemException(
-                                Problem.Code.CONFLICT,
-                                "VM '%s' is stopped.%s".formatted(vm, VmResource.UNCHANGED),
-                                "Start it: belay vm start " + vm);}
-return start(requests.carry(vm, new VmInput.Stop(kill)));
+        if (current.get() instanceof VmState.Stopped) {
+            throw new ProblemException(
+                    Problem.Code.CONFLICT,
+                    "VM '%s' is stopped.%s".formatted(vm, VmResource.UNCHANGED),
+                    "Start it: belay vm start " + vm);
+        }
+        return start(requests.carry(vm, new VmInput.Stop(kill)));
     }
 
     /**
@@ -38,29 +33,34 @@ return start(requests.carry(vm, new VmInput.Stop(kill)));
      * stop.
      */
     private VmState start(VmState state) {
-for (int poll = 0; poll < POLLS && !isStopping(state); poll++) {
-Handlers.idle(() -> Waiting.millis(POLL_MILLIS));
-try { state = current.get(); } catch (RuntimeException _) {
-// The stop is stored, so the start must still be sent.
-}
-}
-var started = requests.carry(vm, new VmInput.Start());
-if (isStopping(state)) { return started; }
-if (state instanceof VmState.Present held && !held.vm().jobs().isEmpty()) {
-                            throw new ProblemException(
-                                    Problem.Code.CONFLICT,
-                                    "The reboot was canceled, because it would end %s."
-                                            .formatted(DiskHolds.titles(held.vm())),
-                                    "Wait for it or cancel it (belay tasks), or reboot from inside the guest.");
-                        }
-                        throw new ProblemException(
-                                Problem.Code.CONFLICT,
-                                "VM '%s' did not start shutting down in time, so the reboot was canceled."
-                                        .formatted(vm),
-                                "For details: belay vm show " + vm);
-}
+        for (int poll = 0; poll < POLLS && !isStopping(state); poll++) {
+            Handlers.idle(() -> Waiting.millis(POLL_MILLIS));
+            try {
+                state = current.get();
+            } catch (RuntimeException _) {
+                // The stop is stored, so the start must still be sent.
+            }
+        }
+        var started = requests.carry(vm, new VmInput.Start());
+        if (isStopping(state)) {
+            return started;
+        }
+        if (state instanceof VmState.Present held && !held.vm().jobs().isEmpty()) {
+            throw new ProblemException(
+                    Problem.Code.CONFLICT,
+                    "The reboot was canceled, because it would end %s."
+                            .formatted(DiskHolds.titles(held.vm())),
+                    "Wait for it or cancel it (belay tasks), or reboot from inside the guest.");
+        }
+        throw new ProblemException(
+                Problem.Code.CONFLICT,
+                "VM '%s' did not start shutting down in time, so the reboot was canceled."
+                        .formatted(vm),
+                "For details: belay vm show " + vm);
+    }
 
-private static boolean isStopping(VmState state) { return state instanceof VmState.Stopping
+    private static boolean isStopping(VmState state) {
+        return state instanceof VmState.Stopping
                 || state instanceof VmState.Stopped
                 || state instanceof VmState.FailingOver;
     }

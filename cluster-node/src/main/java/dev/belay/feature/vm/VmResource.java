@@ -32,8 +32,6 @@ import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
@@ -128,43 +126,43 @@ public final class VmResource {
                         .filter(vm -> caller.mayAskFor(vm.vm().spec().name()))
                         .toList();
         var pending = Handlers.start(() -> queries.transfers(vms));
-var outlook = queries.outlook(vms);
-var transfers = Handlers.await(pending);
-var view = reader.view().with(outlook);
-return Answers.json(
-                                    200,
-                                    vms.stream()
-                                            .map(vm ->
-                                                    VmView.of(vm, view).withTransferFrom(transfers))
-                                            .toList(),
-                                    Answers.current(reader.isCurrent()));
+        var outlook = queries.outlook(vms);
+        var transfers = Handlers.await(pending);
+        var view = reader.view().with(outlook);
+        return Answers.json(
+                200,
+                vms.stream().map(vm -> VmView.of(vm, view).withTransferFrom(transfers)).toList(),
+                Answers.current(reader.isCurrent()));
     }
 
     private HttpResponse show(String name, HttpRequest request) {
         Query.of(request);
         var vm = existing(name(name));
-var view = measured(vm.state(), vm.current());
-return Answers.json(200, view, Answers.current(vm.current()));
+        var view = measured(vm.state(), vm.current());
+        return Answers.json(200, view, Answers.current(vm.current()));
     }
 
     /** A VM with what only its servers know. */
     private VmView measured(Present vm, boolean current) {
-var figures = Handlers.start(() -> queries.lockstep(vm));
-var transfers = Handlers.start(() -> queries.transfers(List.of(vm)));
-var lag = Handlers.start(() -> queries.clockLag(vm));
-var outlook = queries.outlook(List.of(vm));
-var view = VmView.of(vm, reader.view().with(outlook), Handlers.await(figures), Optional.of(current)).withTransferFrom(Handlers.await(transfers));
-view = view.primary().flatMap(reader::report).map(view::withProblemsFrom).orElse(view);
-return Handlers.await(lag).map(view::withClockLag).orElse(view);
-}
+        var figures = Handlers.start(() -> queries.lockstep(vm));
+        var transfers = Handlers.start(() -> queries.transfers(List.of(vm)));
+        var lag = Handlers.start(() -> queries.clockLag(vm));
+        var outlook = queries.outlook(List.of(vm));
+        var view =
+                VmView.of(
+                                vm,
+                                reader.view().with(outlook),
+                                Handlers.await(figures),
+                                Optional.of(current))
+                        .withTransferFrom(Handlers.await(transfers));
+        view = view.primary().flatMap(reader::report).map(view::withProblemsFrom).orElse(view);
+        return Handlers.await(lag).map(view::withClockLag).orElse(view);
+    }
 
     private HttpResponse failovers(String name, HttpRequest request) {
         Query.of(request);
         var vm = existing(name(name));
-return Answers.json(
-                                200,
-                                FailoverView.all(vm.state().vm()),
-                                Answers.current(vm.current()));
+        return Answers.json(200, FailoverView.all(vm.state().vm()), Answers.current(vm.current()));
     }
 
     /**
@@ -174,13 +172,12 @@ return Answers.json(
     private HttpResponse console(String name, HttpRequest request) {
         int lines = (int) Query.of(request, "lines").number("lines", 1, MOST_LINES).orElse(LINES);
         var vm = existing(name(name));
-var found = queries.console(vm.state());
-return found.map(console ->
-                                        Answers.text(
-                                                PlainText.lastLines(console.text(), lines),
-                                                RawHeader.create(
-                                                        "Belay-Server", console.server().value())))
-                                .orElseGet(() -> Answers.text(""));
+        var found = queries.console(vm.state());
+        return found.map(console ->
+                        Answers.text(
+                                PlainText.lastLines(console.text(), lines),
+                                RawHeader.create("Belay-Server", console.server().value())))
+                .orElseGet(() -> Answers.text(""));
     }
 
     /** Changes the VM that the specification names to what it says. */
@@ -217,13 +214,13 @@ return found.map(console ->
     private HttpResponse change(VmName vm, UnaryOperator<VmSpec> wish) {
         caller.mustBeFor(vm);
         var there = existing(vm);
-if (!there.current()) {
-                        throw new ProblemException(Faults.notAnswering(new TimeoutException()));
-                    }
-                    var now = there.state().vm().spec();
-                    var wished = ImageResolver.of(reader).in(wish.apply(now), Optional.of(now));
-                    caller.mustBeAllowed(wished, Optional.of(now), caller.theirs(reader));
-                    return changes.of(there.state(), wished);
+        if (!there.current()) {
+            throw new ProblemException(Faults.notAnswering(new TimeoutException()));
+        }
+        var now = there.state().vm().spec();
+        var wished = ImageResolver.of(reader).in(wish.apply(now), Optional.of(now));
+        caller.mustBeAllowed(wished, Optional.of(now), caller.theirs(reader));
+        return changes.of(there.state(), wished);
     }
 
     private HttpResponse start(String name, HttpRequest request) {
@@ -262,9 +259,8 @@ if (!there.current()) {
     private HttpResponse reboot(String name, HttpRequest request) {
         var vm = name(name);
         boolean kill = Query.of(request, "kill").flag("kill", false);
-        var state = new VmReboot(vm, this::carry, () -> present(vm))
-                .run(kill);
-return Answers.json(202, VmView.of(vm, state, reader.view()));
+        var state = new VmReboot(vm, this::carry, () -> present(vm)).run(kill);
+        return Answers.json(202, VmView.of(vm, state, reader.view()));
     }
 
     private HttpResponse delete(String name, HttpRequest request) {
@@ -336,8 +332,7 @@ return Answers.json(202, VmView.of(vm, state, reader.view()));
                                 "Powering off the VM aborts %s.".formatted(DiskHolds.titles(one)))
                         .toList();
         var state = carry(vm, wish);
-return Answers.json(
-                                202, VmView.of(vm, state, reader.view()).withWarnings(warnings));
+        return Answers.json(202, VmView.of(vm, state, reader.view()).withWarnings(warnings));
     }
 
     private VmState carry(VmName vm, VmInput.Request request) {
@@ -451,10 +446,10 @@ return Answers.json(
 
     private Existing existing(VmName vm) {
         var shown = carrier.answered(entities.show(vm));
-if (shown.state() instanceof Present present) {
-                        return new Existing(present, shown.current());
-                    }
-                    throw new ProblemException(notFound(vm));
+        if (shown.state() instanceof Present present) {
+            return new Existing(present, shown.current());
+        }
+        throw new ProblemException(notFound(vm));
     }
 
     static Problem unsupported(String detail) {

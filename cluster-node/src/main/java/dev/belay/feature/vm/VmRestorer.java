@@ -15,19 +15,15 @@ import dev.belay.model.DiskKind;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
-import dev.belay.os.Failures;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.ContentTypes;
 import org.apache.pekko.http.javadsl.model.HttpEntities;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
-import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /** Reverts a VM to a backup, or creates another VM from one. */
 public final class VmRestorer {
@@ -42,14 +38,12 @@ public final class VmRestorer {
      *
      * @param saved the backup's specification, with the paths of its images
      */
-    public Optional<String> revert(
-            VmState.Present vm, ObjectNode saved, long restoredBytes) {
+    public Optional<String> revert(VmState.Present vm, ObjectNode saved, long restoredBytes) {
         var now = vm.vm().spec();
         var spec = reverted(now, SpecBody.specs(entity(saved)).all().getFirst());
         requireSameDisksIfAdopted(now, spec);
-        creation.pins()
-                .around(List.of(spec), () -> commit(vm, spec, restoredBytes));
-return ReplacedDisks.detachWarning(now, spec);
+        creation.pins().around(List.of(spec), () -> commit(vm, spec, restoredBytes));
+        return ReplacedDisks.detachWarning(now, spec);
     }
 
     private static void requireSameDisksIfAdopted(VmSpec now, VmSpec spec) {
@@ -63,12 +57,16 @@ return ReplacedDisks.detachWarning(now, spec);
     }
 
     private VmState commit(VmState.Present vm, VmSpec spec, long restoredBytes) {
-var now = vm.vm().spec();
-var preflight = Handlers.start(() -> { new DiskPreflight(creation).revert(vm, spec, restoredBytes); return true; });
-var make = creation.examine(spec, List.of());
-Handlers.await(preflight);
-return creation.requests().carry(now.name(), new VmInput.Revert(make.spec(), now));
-}
+        var now = vm.vm().spec();
+        var preflight =
+                Handlers.start(() -> {
+                    new DiskPreflight(creation).revert(vm, spec, restoredBytes);
+                    return true;
+                });
+        var make = creation.examine(spec, List.of());
+        Handlers.await(preflight);
+        return creation.requests().carry(now.name(), new VmInput.Revert(make.spec(), now));
+    }
 
     /** Gives a stopped VM back the disks that it had {@code before} its last revert. */
     public VmView undo(Vm vm, Optional<Vm> before) {
@@ -76,15 +74,12 @@ return creation.requests().carry(now.name(), new VmInput.Revert(make.spec(), now
         var disks = ReplacedDisks.of(vm, before);
         var spec = reverted(now, before.orElseThrow().spec());
         requireSameDisksIfAdopted(now, spec);
-        new DiskPreflight(creation)
-                .idle(now.name());
-var files = creation.queries().diskFiles();
-ReplacedDisks.requireFiles(now.name(), disks, files);
-var state = creation.requests()
-                                .carry(now.name(), new VmInput.UndoRevert(spec, now, disks));
-return VmView.of(now.name(), state, creation.reader().view())
-                                .withWarnings(
-                                        ReplacedDisks.detachWarning(now, spec).stream().toList());
+        new DiskPreflight(creation).idle(now.name());
+        var files = creation.queries().diskFiles();
+        ReplacedDisks.requireFiles(now.name(), disks, files);
+        var state = creation.requests().carry(now.name(), new VmInput.UndoRevert(spec, now, disks));
+        return VmView.of(now.name(), state, creation.reader().view())
+                .withWarnings(ReplacedDisks.detachWarning(now, spec).stream().toList());
     }
 
     /** Fails while a backup of the VM is in progress. */
@@ -94,14 +89,22 @@ return VmView.of(now.name(), state, creation.reader().view())
 
     /** Creates a stopped VM, with a warning if that was possible only without its ISOs. */
     public Optional<String> create(ObjectNode saved) {
-try { post(saved); return Optional.empty(); } catch (ProblemException e) {
-if (!Set.of(Problem.Code.INVALID_SPEC, Problem.Code.NO_SERVER_FITS).contains(e.problem().code()) || !BackupDirectory.eject(saved)) { throw e; }
-post(saved);
-return Optional.of("The VM's CD drives are empty, because an ISO is missing.");
-}
-}
+        try {
+            post(saved);
+            return Optional.empty();
+        } catch (ProblemException e) {
+            if (!Set.of(Problem.Code.INVALID_SPEC, Problem.Code.NO_SERVER_FITS)
+                            .contains(e.problem().code())
+                    || !BackupDirectory.eject(saved)) {
+                throw e;
+            }
+            post(saved);
+            return Optional.of("The VM's CD drives are empty, because an ISO is missing.");
+        }
+    }
 
-    private void post(ObjectNode spec) { creation.create(HttpRequest.POST("/?start=false").withEntity(entity(spec)));
+    private void post(ObjectNode spec) {
+        creation.create(HttpRequest.POST("/?start=false").withEntity(entity(spec)));
     }
 
     private static HttpEntity.Strict entity(ObjectNode json) {

@@ -8,7 +8,6 @@ import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import dev.belay.os.Directories;
 import dev.belay.os.Tool;
-import dev.belay.os.Waiting;
 import dev.belay.qemu.TrialTpm;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.libvirt.Definition;

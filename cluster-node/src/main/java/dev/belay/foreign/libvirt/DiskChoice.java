@@ -1,7 +1,6 @@
 package dev.belay.foreign.libvirt;
 
 import dev.belay.model.VmSpec;
-import dev.belay.os.Waiting;
 import dev.belay.qemu.libvirt.Definition;
 import dev.belay.qemu.libvirt.Domain;
 import java.util.ArrayList;

@@ -4,7 +4,6 @@ import dev.belay.decision.VmInput;
 import dev.belay.model.DiskSpec;
 import dev.belay.model.NicSpec;
 import dev.belay.model.VmSpec;
-import dev.belay.os.Waiting;
 import dev.belay.qemu.libvirt.Claim;
 import dev.belay.qemu.libvirt.Definition;
 import dev.belay.qemu.libvirt.Domain;

@@ -85,7 +85,6 @@ class PasswordHashTest {
 
     @Test
     void aMalformedHashFailsTheLogin() {
-        assertThat(Passwords.isRight("", Optional.of(new Secret("$"))))
-                .isFalse();
+        assertThat(Passwords.isRight("", Optional.of(new Secret("$")))).isFalse();
     }
 }

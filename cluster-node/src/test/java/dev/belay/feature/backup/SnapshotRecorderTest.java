@@ -10,8 +10,6 @@ import dev.belay.http.FakeAdmin;
 import dev.belay.job.Progress;
 import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
-import dev.belay.os.Waiting;
-import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.stream.javadsl.Source;
 import org.junit.jupiter.api.Test;
 
@@ -26,11 +24,7 @@ class SnapshotRecorderTest {
         var create = new VmInput.Create(VmSpec.of(WEB, 64), false);
         assertThat(admin.request(WEB, create, Caller.ROOT.asks(create))).isCompleted();
         var recorder = new SnapshotRecorder(admin, admin, owners, FakeAdmin.ALPHA);
-        var _ =
-                recorder.take(owners.of(WEB).orElseThrow(),
-                                "pre",
-                                () ->
-                                        Source.<Progress>never());
+        var _ = recorder.take(owners.of(WEB).orElseThrow(), "pre", () -> Source.<Progress>never());
 
         recorder.endAbandoned(true);
         assertThat(owners.pendingSnapshots()).hasSize(1);

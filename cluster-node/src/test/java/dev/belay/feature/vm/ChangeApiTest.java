@@ -332,10 +332,7 @@ class ChangeApiTest {
                         new Endpoint("127.0.0.1", 0, new Gate(Optional.empty()), Optional.empty()));
         var saved = SpecFields.of(vm.vm().spec());
         saved.withObject("/disks/0").put("image", "/backup/root.raw");
-        Runnable revert =
-                () ->
-                        new VmRestorer(api, Caller.ROOT)
-                                .revert(vm, saved, 64 << 20);
+        Runnable revert = () -> new VmRestorer(api, Caller.ROOT).revert(vm, saved, 64 << 20);
 
         node.admin.storage = new ServerDesk.StorageTold(false, Optional.of(1L << 20));
         assertThatThrownBy(revert::run).hasMessageContaining("need 64 MiB");

@@ -23,8 +23,10 @@ class VerifyResourceTest {
                         new Epoch(2),
                         new ServerName("bravo"),
                         new Incarnation(1));
-        var thrown = catchThrowable(() -> VerifyResource.namingTheServer(
-                        mirror, CompletableFuture.failedFuture(new TimeoutException())));
+        var thrown =
+                catchThrowable(() ->
+                        VerifyResource.namingTheServer(
+                                mirror, CompletableFuture.failedFuture(new TimeoutException())));
 
         var problem = Faults.problem(thrown, "verify");
 
