@@ -15,7 +15,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
 /** Where the launcher enters: {@code belay <command> …}. */
-@Command(name = "belay", mixinStandardHelpOptions = true)
+@Command(name = "belay", mixinStandardHelpOptions = true, scope = CommandLine.ScopeType.INHERIT)
 public final class Main {
     private Main() {}
 

@@ -27,7 +27,6 @@ import picocli.CommandLine.Spec;
 /** {@code belay doctor}. */
 @Command(
         name = "doctor",
-        mixinStandardHelpOptions = true,
         description = {
             "Check this machine for problems and suggest fixes. Makes no changes.",
             "Run as root: before you configure Belay, while a node is running, or when a node fails to start.",

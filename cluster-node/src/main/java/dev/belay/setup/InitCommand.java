@@ -18,7 +18,6 @@ import picocli.CommandLine.Spec;
 /** {@code belay init}: makes this machine the first one of a cluster. */
 @Command(
         name = "init",
-        mixinStandardHelpOptions = true,
         description = {
             "Create a cluster with this machine as its first server, and start the node.",
             "A single server can run VMs but provides no failover. Add more machines with 'belay join'."

@@ -30,7 +30,6 @@ import picocli.CommandLine.Spec;
 /** {@code belay join}: takes this machine into a cluster. */
 @Command(
         name = "join",
-        mixinStandardHelpOptions = true,
         description = {
             "Join this machine to a cluster and start the node.",
             "Run 'belay server add' on an existing node to get the full command, including the address and token."

@@ -37,7 +37,7 @@ class AccessTest {
     private final Map<String, String> variables = new HashMap<>();
     private final StringWriter said = new StringWriter();
 
-    @Command(name = "belay")
+    @Command(name = "belay", mixinStandardHelpOptions = true, scope = CommandLine.ScopeType.INHERIT)
     private static final class Root {}
 
     private int belay(String words) {

@@ -54,7 +54,7 @@ class CliTest {
     @TempDir Path folder;
     private String spec = "";
 
-    @Command(name = "belay")
+    @Command(name = "belay", mixinStandardHelpOptions = true, scope = CommandLine.ScopeType.INHERIT)
     private static final class Root {}
 
     @BeforeEach

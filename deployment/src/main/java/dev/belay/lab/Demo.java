@@ -26,7 +26,6 @@ import picocli.CommandLine.Option;
  */
 @Command(
         name = "demo",
-        mixinStandardHelpOptions = true,
         description = {
             "Demonstrate failover with real VMs in a temporary cluster on this machine.",
             "Shows a VM restarting after a power cut, and a lockstep VM surviving one.",

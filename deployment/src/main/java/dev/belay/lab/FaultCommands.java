@@ -20,7 +20,6 @@ final class FaultCommands {
 
     @Command(
             name = "kill",
-            mixinStandardHelpOptions = true,
             description = {
                 "Cut a node's power: silently drop its links, then kill all its processes.",
                 "Its disks are kept. Use `belay lab start` to power it on again."
@@ -47,7 +46,6 @@ final class FaultCommands {
 
     @Command(
             name = "shutdown",
-            mixinStandardHelpOptions = true,
             description = {
                 "Shut down a node gracefully, after migrating or shutting down its VMs.",
                 "Waits until the node is off. Use `belay lab start` to power it on again."
@@ -63,7 +61,6 @@ final class FaultCommands {
 
     @Command(
             name = "crash",
-            mixinStandardHelpOptions = true,
             description = {
                 "Kill a node's JVM. A supervisor restarts it immediately, as systemd would.",
                 "If the node's lease expires first, its VMs pause until it is back."
@@ -85,7 +82,6 @@ final class FaultCommands {
 
     @Command(
             name = "pause",
-            mixinStandardHelpOptions = true,
             description = "Pause all processes on a node (SIGSTOP).")
     static final class Pause extends OnNode {
 
@@ -98,7 +94,6 @@ final class FaultCommands {
 
     @Command(
             name = "resume",
-            mixinStandardHelpOptions = true,
             description = "Resume a paused node (SIGCONT).")
     static final class Resume extends OnNode {
 
@@ -111,7 +106,6 @@ final class FaultCommands {
 
     @Command(
             name = "cut",
-            mixinStandardHelpOptions = true,
             description = {
                 "Silently drop a node's cluster traffic.",
                 "The node's API and VMs remain reachable on the client network."
@@ -172,7 +166,6 @@ final class FaultCommands {
 
     @Command(
             name = "heal",
-            mixinStandardHelpOptions = true,
             description = "Restore a node's cluster link, undoing all cuts.")
     static final class Heal extends OnNode {
 
@@ -186,7 +179,6 @@ final class FaultCommands {
 
     @Command(
             name = "flap",
-            mixinStandardHelpOptions = true,
             description = {
                 "Repeatedly cut and restore a node's cluster link.",
                 "Waits until the time is up and leaves the link working."
@@ -221,7 +213,6 @@ final class FaultCommands {
 
     @Command(
             name = "clock",
-            mixinStandardHelpOptions = true,
             description = {
                 "Shift a node's wall clock. Monotonic clocks are unaffected.",
                 "The lab must have been started with --fake-clock."

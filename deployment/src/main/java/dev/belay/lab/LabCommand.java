@@ -12,7 +12,6 @@ import picocli.CommandLine.Spec;
 /** {@code belay lab …}: a thin shell around {@link Lab}. Exit codes: 0 done, 1 failed, 2 usage. */
 @Command(
         name = "lab",
-        mixinStandardHelpOptions = true,
         description = {
             "Run a test cluster on this machine and inject faults into it.",
             "Each node is a JVM in its own network namespace. Requires root."

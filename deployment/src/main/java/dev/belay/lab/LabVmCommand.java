@@ -11,7 +11,6 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "vm",
-        mixinStandardHelpOptions = true,
         description = {
             "Create a test VM and wait until it responds.",
             "The guest echoes lines on TCP port 7.",

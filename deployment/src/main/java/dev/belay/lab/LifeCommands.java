@@ -17,7 +17,6 @@ final class LifeCommands {
 
     @Command(
             name = "up",
-            mixinStandardHelpOptions = true,
             description = {
                 "Start a lab and wait until all nodes are ready.",
                 "Abandoned labs are cleaned up first."
@@ -113,7 +112,6 @@ final class LifeCommands {
 
     @Command(
             name = "status",
-            mixinStandardHelpOptions = true,
             description = {
                 "Show the state of a lab's nodes.",
                 "States: ready, not-ready, restarting, paused, stopped, off."
@@ -130,7 +128,6 @@ final class LifeCommands {
 
     @Command(
             name = "list",
-            mixinStandardHelpOptions = true,
             description = "List the labs on this machine.")
     static final class ListAll implements Callable<Integer> {
         @Option(names = "--json", description = "Print the result as JSON.")
@@ -159,7 +156,6 @@ final class LifeCommands {
 
     @Command(
             name = "start",
-            mixinStandardHelpOptions = true,
             description = {
                 "Start a killed or crashed node and wait until it is ready.",
                 "After `kill`, the node boots again. After `crash`, only its JVM restarts."
@@ -196,7 +192,6 @@ final class LifeCommands {
 
     @Command(
             name = "logs",
-            mixinStandardHelpOptions = true,
             description = "Show the last lines of a node's log.")
     static final class Logs implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();
@@ -222,7 +217,6 @@ final class LifeCommands {
 
     @Command(
             name = "down",
-            mixinStandardHelpOptions = true,
             description = "Remove a lab, including its processes, networks and files.")
     static final class Down implements Callable<Integer> {
         @Mixin private CommonOptions common = new CommonOptions();

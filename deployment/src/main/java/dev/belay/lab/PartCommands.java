@@ -12,7 +12,6 @@ final class PartCommands {
 
     @Command(
             name = "fail",
-            mixinStandardHelpOptions = true,
             description = {
                 "Inject a disk or uplink failure on a node.",
                 "The fault persists until `belay lab repair`, even across power cuts."
@@ -50,7 +49,6 @@ final class PartCommands {
 
     @Command(
             name = "repair",
-            mixinStandardHelpOptions = true,
             description =
                     "Repair a node's disk or uplink. By default, repair both and undo all cuts.")
     static final class Repair extends FaultCommands.OnNode {

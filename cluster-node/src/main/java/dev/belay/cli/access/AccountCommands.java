@@ -59,8 +59,7 @@ public final class AccountCommands {
             description = {
                 "Manage user accounts and their roles.",
                 "Once an account exists, everyone except root on the server must log in."
-            },
-            mixinStandardHelpOptions = true)
+            })
     public static final class UserCommand extends ApiCommand {
 
         public UserCommand(Environment environment) {
@@ -71,8 +70,7 @@ public final class AccountCommands {
                 description = {
                     "Invite a user, and print the command they run to set a password.",
                     "The invitation code is single-use and valid for 24 hours. Until it is used, you can run this command again for a new code."
-                },
-                mixinStandardHelpOptions = true)
+                })
         int add(
                 @Parameters(paramLabel = "<name>", description = "User name") String name,
                 @Mixin Rights rights) {
@@ -84,8 +82,7 @@ public final class AccountCommands {
 
         @Command(
                 description =
-                        "Reset a user's password and end their sessions. Prints a new invitation.",
-                mixinStandardHelpOptions = true)
+                        "Reset a user's password and end their sessions. Prints a new invitation.")
         int reset(@Parameters(paramLabel = "<name>", description = "User name") String name) {
             return target.run(session -> {
                 var answer =
@@ -99,8 +96,7 @@ public final class AccountCommands {
                 description = {
                     "Change your own password, and end your other sessions.",
                     "Without a terminal, it reads the current and the new password from stdin, one per line."
-                },
-                mixinStandardHelpOptions = true)
+                })
         int passwd() {
             return target.run(session -> {
                 var lines =
@@ -136,8 +132,7 @@ public final class AccountCommands {
         }
 
         @Command(
-                description = "List users and their login sessions.",
-                mixinStandardHelpOptions = true)
+                description = "List users and their login sessions.")
         int list() {
             return target.run(session -> {
                 var answer = session.client().get("/users");
@@ -170,8 +165,7 @@ public final class AccountCommands {
         }
 
         @Command(
-                description = "Remove a user and end their sessions immediately.",
-                mixinStandardHelpOptions = true)
+                description = "Remove a user and end their sessions immediately.")
         int remove(@Parameters(paramLabel = "<name>", description = "User name") String name) {
             return AccountCommands.remove(target, "/users/", name);
         }
@@ -179,8 +173,7 @@ public final class AccountCommands {
 
     @Command(
             name = "token",
-            description = "Manage API tokens, each with a role and an expiration time.",
-            mixinStandardHelpOptions = true)
+            description = "Manage API tokens, each with a role and an expiration time.")
     public static final class TokenCommand extends ApiCommand {
 
         @Spec
@@ -194,8 +187,7 @@ public final class AccountCommands {
                 description = {
                     "Create an API token. The token is shown only once.",
                     "Send it as 'Authorization: Bearer <token>', or pass it to belay with --token-file."
-                },
-                mixinStandardHelpOptions = true)
+                })
         int create(
                 @Parameters(
                                 paramLabel = "<name>",
@@ -217,8 +209,7 @@ public final class AccountCommands {
         }
 
         @Command(
-                description = "List API tokens, without their secrets.",
-                mixinStandardHelpOptions = true)
+                description = "List API tokens, without their secrets.")
         int list() {
             return target.run(session -> {
                 var answer = session.client().get("/tokens");
@@ -226,7 +217,7 @@ public final class AccountCommands {
             });
         }
 
-        @Command(description = "Revoke an API token immediately.", mixinStandardHelpOptions = true)
+        @Command(description = "Revoke an API token immediately.")
         int remove(@Parameters(paramLabel = "<name>", description = "Token name") String name) {
             return AccountCommands.remove(target, "/tokens/", name);
         }

@@ -41,8 +41,7 @@ import picocli.CommandLine.Spec;
         description = {
             "Log in to a cluster from this machine for 30 days. Later commands use the same node.",
             "For your first login, get an invitation code from an admin (belay user add). You then choose a password."
-        },
-        mixinStandardHelpOptions = true)
+        })
 public final class LoginCommand implements Callable<Integer> {
     private static final int PORT = 7350;
 

@@ -8,8 +8,7 @@ import picocli.CommandLine.Command;
 /** {@code belay logout}: ends the login that {@link LoginCommand} began. */
 @Command(
         name = "logout",
-        description = "Log out: revoke your session and remove it from this machine.",
-        mixinStandardHelpOptions = true)
+        description = "Log out: revoke your session and remove it from this machine.")
 public final class LogoutCommand extends ApiCommand implements Callable<Integer> {
 
     public LogoutCommand(Environment environment) {

@@ -21,8 +21,7 @@ public final class ArmCommands {
     @Command(
             name = "disarm",
             description =
-                    "Suspend automatic failover. Until the time expires, no server is fenced and no VM is restarted on another server.",
-            mixinStandardHelpOptions = true)
+                    "Suspend automatic failover. Until the time expires, no server is fenced and no VM is restarted on another server.")
     public static final class Disarm extends ApiCommand implements Callable<Integer> {
 
         @Spec
@@ -63,8 +62,7 @@ public final class ArmCommands {
 
     @Command(
             name = "arm",
-            description = "Resume automatic failover before the disarm period expires.",
-            mixinStandardHelpOptions = true)
+            description = "Resume automatic failover before the disarm period expires.")
     public static final class Arm extends ApiCommand implements Callable<Integer> {
 
         public Arm(Environment environment) {

@@ -21,8 +21,7 @@ import picocli.CommandLine.Parameters;
 /** {@code belay cluster …}. */
 @Command(
         name = "cluster",
-        description = "Manage cluster traffic encryption and node keys.",
-        mixinStandardHelpOptions = true)
+        description = "Manage cluster traffic encryption and node keys.")
 public final class ClusterCommand extends ApiCommand {
     private static final String ENCRYPTION = "/cluster/encryption";
     private static final Duration PAUSE = Duration.ofMillis(250);
@@ -36,8 +35,7 @@ public final class ClusterCommand extends ApiCommand {
             description = {
                 "Encrypt all cluster traffic. Nodes switch over one by one while VMs keep running.",
                 "Afterward, only the API and the 'belay join' port are reachable from outside the cluster."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int encrypt(
             @Option(names = "--off", description = "Turn encryption off") boolean off,
             @Option(
@@ -65,8 +63,7 @@ public final class ClusterCommand extends ApiCommand {
             description = {
                 "Rotate a node's key, for example after a leak. VMs keep running.",
                 "All nodes must be up."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int newKey(@Parameters(paramLabel = "<node>", description = "Node name") String node) {
         return target.run(session -> {
             var start = TimeMark.now();
@@ -198,8 +195,7 @@ public final class ClusterCommand extends ApiCommand {
 
     @Command(
             description =
-                    "Show each node's public key. Compare the output on two nodes to detect tampering in transit.",
-            mixinStandardHelpOptions = true)
+                    "Show each node's public key. Compare the output on two nodes to detect tampering in transit.")
     int keys() {
         return target.run(session -> {
             var answer = session.client().get(ENCRYPTION);

@@ -30,8 +30,7 @@ import picocli.CommandLine.Spec;
             "The server rejoins automatically, even if you interrupt this command.",
             "Exits with code 1 if the result differs from the prediction.",
             "Without <server>, shows the latest results and the drill schedule."
-        },
-        mixinStandardHelpOptions = true)
+        })
 public final class DrillCommand extends ApiCommand implements Callable<Integer> {
     private static final Duration PAUSE = Duration.ofMillis(500);
 

@@ -22,8 +22,7 @@ import picocli.CommandLine.Parameters;
 /** {@code belay image …}. */
 @Command(
         name = "image",
-        description = "Manage disk images and ISOs, which are replicated to all servers.",
-        mixinStandardHelpOptions = true)
+        description = "Manage disk images and ISOs, which are replicated to all servers.")
 public final class ImageCommand extends ApiCommand {
     private static final String NAME = "Image name";
 
@@ -35,8 +34,7 @@ public final class ImageCommand extends ApiCommand {
             description = {
                 "Import a disk image or ISO and replicate it to all servers.",
                 "Disk images (qcow2, raw, VMDK, VHDX, VHD, VDI and others) are converted to qcow2. ISOs are stored unchanged. To use an image, set 'image: <name>' in a VM specification. Ctrl-C cancels the import and leaves nothing behind."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int add(
             @Parameters(
                             paramLabel = "<file>",
@@ -151,8 +149,7 @@ public final class ImageCommand extends ApiCommand {
     }
 
     @Command(
-            description = "List images, the servers that store them and the VMs that use them.",
-            mixinStandardHelpOptions = true)
+            description = "List images, the servers that store them and the VMs that use them.")
     int list() {
         return target.run(session -> {
             var answer = session.client().get("/images");
@@ -189,8 +186,7 @@ public final class ImageCommand extends ApiCommand {
     }
 
     @Command(
-            description = "Remove an image from all servers. Fails if a VM uses it.",
-            mixinStandardHelpOptions = true)
+            description = "Remove an image from all servers. Fails if a VM uses it.")
     int remove(@Parameters(paramLabel = "<name>", description = NAME) String name) {
         return target.run(session -> {
             var answer = session.client().change("DELETE", ApiPaths.image(name));

@@ -24,15 +24,14 @@ import picocli.CommandLine.Parameters;
 /** {@code belay server …}. */
 @Command(
         name = "server",
-        description = "Manage the cluster's servers and witnesses.",
-        mixinStandardHelpOptions = true)
+        description = "Manage the cluster's servers and witnesses.")
 public final class ServerCommand extends ApiCommand {
 
     public ServerCommand(Environment environment) {
         super(environment);
     }
 
-    @Command(description = "List all nodes.", mixinStandardHelpOptions = true)
+    @Command(description = "List all nodes.")
     int list() {
         return target.run(session -> {
             var answer = session.client().get("/servers");
@@ -148,8 +147,7 @@ public final class ServerCommand extends ApiCommand {
             description = {
                 "Add a node: print the join command to run on the new machine.",
                 "The join token is single-use and valid for one hour."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int add() {
         return target.run(session -> {
             var answer = session.client().change("POST", "/servers");
@@ -164,8 +162,7 @@ public final class ServerCommand extends ApiCommand {
             description = {
                 "Permanently remove a node from the cluster. Its name cannot be reused.",
                 "Evacuate a server first (belay server maintenance). A failed server must be fenced."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int remove(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
             var answer = session.client().change("DELETE", ApiPaths.server(name));
@@ -175,7 +172,7 @@ public final class ServerCommand extends ApiCommand {
         });
     }
 
-    @Command(description = "Show a node's details.", mixinStandardHelpOptions = true)
+    @Command(description = "Show a node's details.")
     int show(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
             var answer = session.client().get(ApiPaths.server(name));
@@ -198,8 +195,7 @@ public final class ServerCommand extends ApiCommand {
     }
 
     @Command(
-            description = "Release a server from quarantine so that it can receive VMs again.",
-            mixinStandardHelpOptions = true)
+            description = "Release a server from quarantine so that it can receive VMs again.")
     int release(@Parameters(paramLabel = "<name>", description = "Server name") String name) {
         return target.run(session ->
                 tell(session, session.client().change("POST", ApiPaths.server(name) + "/release")));
@@ -210,8 +206,7 @@ public final class ServerCommand extends ApiCommand {
                 "Put a server in maintenance mode and evacuate it. It receives no VMs until you activate it.",
                 "VMs are live-migrated, unless they have a local disk or no other server can host them.",
                 "VMs that cannot be migrated stay on the server and are listed."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int maintenance(
             @Parameters(paramLabel = "<name>", description = "Server name") String name,
             @Option(
@@ -239,8 +234,7 @@ public final class ServerCommand extends ApiCommand {
     }
 
     @Command(
-            description = "Take a server out of maintenance mode so that it can receive VMs again.",
-            mixinStandardHelpOptions = true)
+            description = "Take a server out of maintenance mode so that it can receive VMs again.")
     int activate(@Parameters(paramLabel = "<name>", description = "Server name") String name) {
         return target.run(session ->
                 tell(
@@ -255,8 +249,7 @@ public final class ServerCommand extends ApiCommand {
                 "Check the machine itself first. If it is still running, its VMs will be stopped there.",
                 "WARNING: If the server is already fenced, Belay relies on your confirmation alone.",
                 "If you are wrong, a lockstep VM may run twice (split brain)."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int confirmOff(
             @Parameters(paramLabel = "<name>", description = "Server name") String name,
             @Option(
@@ -275,8 +268,7 @@ public final class ServerCommand extends ApiCommand {
             description = {
                 "Allow a node that lost its data directory to rejoin with an empty one.",
                 "The node does not count toward quorum until it has caught up, so all other nodes must be up."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int readmit(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return target.run(session -> {
             tell(session, session.client().change("POST", ApiPaths.server(name) + "/readmit"));
@@ -313,8 +305,7 @@ public final class ServerCommand extends ApiCommand {
 
     @Command(
             description =
-                    "Show a server's CPU, memory, disk and network load, and its free disk space.",
-            mixinStandardHelpOptions = true)
+                    "Show a server's CPU, memory, disk and network load, and its free disk space.")
     int load(
             @Parameters(paramLabel = "<name>", description = "Server name") String name,
             @Mixin LoadTable table) {
@@ -322,8 +313,7 @@ public final class ServerCommand extends ApiCommand {
     }
 
     @Command(
-            description = "List the bridges that VMs can be attached to.",
-            mixinStandardHelpOptions = true)
+            description = "List the bridges that VMs can be attached to.")
     int bridges() {
         return target.run(
                 session -> session.printTable(session.client().get("/bridges"), "name", "servers"));

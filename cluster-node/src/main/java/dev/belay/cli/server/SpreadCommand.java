@@ -14,8 +14,7 @@ import picocli.CommandLine.Option;
         description = {
             "Rebalance VMs, for example after a server is back.",
             "Proposes live migrations that separate anti-affinity groups, follow placement.prefer and even out memory. After you confirm, it makes them one at a time, and waits until each VM is protected again."
-        },
-        mixinStandardHelpOptions = true)
+        })
 public final class SpreadCommand extends ApiCommand implements Callable<Integer> {
     @Option(
             names = {"-y", "--yes"},

@@ -7,7 +7,7 @@ import dev.belay.cli.common.Environment;
 import picocli.CommandLine.Command;
 
 /** {@code belay alert}. */
-@Command(name = "alert", description = "Test alert delivery.", mixinStandardHelpOptions = true)
+@Command(name = "alert", description = "Test alert delivery.")
 public final class AlertCommand extends ApiCommand {
 
     public AlertCommand(Environment environment) {
@@ -15,8 +15,7 @@ public final class AlertCommand extends ApiCommand {
     }
 
     @Command(
-            description = "Send a test alert from the queried node and report the result.",
-            mixinStandardHelpOptions = true)
+            description = "Send a test alert from the queried node and report the result.")
     int test() {
         return target.run(session -> {
             var answer = session.client().change("POST", "/alerts/test");

@@ -22,8 +22,7 @@ import picocli.CommandLine.Parameters;
 /** {@code belay events}: the journal, from any place on. */
 @Command(
         name = "events",
-        description = "Show or follow cluster events.",
-        mixinStandardHelpOptions = true)
+        description = "Show or follow cluster events.")
 public final class EventsCommand extends ApiCommand implements Callable<Integer> {
     private static final String ASKED = "Asked";
     private static final int PAGE = 500;

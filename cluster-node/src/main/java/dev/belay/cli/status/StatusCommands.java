@@ -22,8 +22,7 @@ public final class StatusCommands {
             description = {
                 "Show cluster health, any problems and how to fix them.",
                 "Exits with code 1 if action is required."
-            },
-            mixinStandardHelpOptions = true)
+            })
     public static final class StatusCommand extends ApiCommand implements Callable<Integer> {
 
         public StatusCommand(Environment environment) {
@@ -67,8 +66,7 @@ public final class StatusCommands {
             description = {
                 "Predict what would happen if a node failed now. Changes nothing.",
                 "The prediction shows what Belay would decide. Times are the longest measured so far."
-            },
-            mixinStandardHelpOptions = true)
+            })
     public static final class WhatIfCommand extends ApiCommand implements Callable<Integer> {
 
         @Parameters(paramLabel = "<node>", description = "Server or witness name")

@@ -15,8 +15,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "tasks",
         description =
-                "List the backups, snapshots, imports and other long operations that were started through this node.",
-        mixinStandardHelpOptions = true)
+                "List the backups, snapshots, imports and other long operations that were started through this node.")
 public final class TasksCommand extends ApiCommand implements Callable<Integer> {
     @Option(names = "--cancel", paramLabel = "<id>", description = "Cancel a running task")
     private Optional<Long> cancel = Optional.empty();

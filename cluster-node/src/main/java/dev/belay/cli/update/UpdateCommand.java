@@ -34,8 +34,7 @@ import picocli.CommandLine.Option;
         description = {
             "Restart the local node with the newly installed Belay version. VMs keep running.",
             "Run as root, on one machine at a time. The update is refused while a node is down, a VM is syncing, or a VM with a shared disk is running on this server."
-        },
-        mixinStandardHelpOptions = true)
+        })
 public final class UpdateCommand implements Callable<Integer> {
     private static final String VERSIONS = "/cluster/version";
     private static final Duration LOOK = Duration.ofMillis(250);

@@ -24,8 +24,7 @@ final class AdoptionCommands {
                 "Shut the VM down, and run this on its server as an admin. It keeps its hardware and stays visible in virt-manager, but only Belay can start it. Without --mirror, its disks must be on shared storage. See docs/libvirt.md."
             },
             footer =
-                    "%n--name=<name> sets the VM's name in Belay. Default: its libvirt name in lower case.",
-            mixinStandardHelpOptions = true)
+                    "%n--name=<name> sets the VM's name in Belay. Default: its libvirt name in lower case.")
     static final class Adopt extends VmSubcommand {
         @Parameters(paramLabel = "<domain>", description = "The VM's name in libvirt")
         private String domain = "";
@@ -83,8 +82,7 @@ final class AdoptionCommands {
             description = {
                 "Give an adopted VM back to libvirt.",
                 "Stop the VM, and run this on the server that is to keep it. Mirrored disks are written to new files, and the other servers remove the VM's definition."
-            },
-            mixinStandardHelpOptions = true)
+            })
     static final class Release extends VmSubcommand {
         @Parameters(paramLabel = "<name>", description = "VM name")
         private String name = "";

@@ -28,8 +28,7 @@ final class SnapshotCommands {
             description = {
                 "Take a snapshot of a VM's mirrored disks. The VM keeps running.",
                 "Memory is not included. The command returns once the point in time is fixed, and the snapshot is saved in the background."
-            },
-            mixinStandardHelpOptions = true)
+            })
     static final class Snapshot extends VmSubcommand {
         @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
         private String name = "";
@@ -68,8 +67,7 @@ final class SnapshotCommands {
 
     @Command(
             name = "snapshots",
-            description = "List or remove snapshots.",
-            mixinStandardHelpOptions = true)
+            description = "List or remove snapshots.")
     static final class Snapshots extends VmSubcommand {
         @Parameters(
                 arity = "0..1",
@@ -142,8 +140,7 @@ final class SnapshotCommands {
             description = {
                 "Revert a VM's mirrored disks to a snapshot or backup.",
                 "A running VM is powered off and started again. Its name, MAC addresses and settings stay. The replaced disks are kept until you remove them (see belay vm disks)."
-            },
-            mixinStandardHelpOptions = true)
+            })
     static final class Revert extends VmSubcommand {
         @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
         private String name = "";
@@ -238,8 +235,7 @@ final class SnapshotCommands {
             description = {
                 "Create a stopped copy of a VM, with new MAC addresses and a new UUID.",
                 "The original keeps running. Without --from, this takes a snapshot named clone-<new-name>-<time>."
-            },
-            mixinStandardHelpOptions = true)
+            })
     static final class Clone extends VmSubcommand {
         @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
         private String name = "";

@@ -7,8 +7,7 @@ import picocli.CommandLine.Parameters;
 /** {@code belay vm addresses}. */
 @Command(
         name = "addresses",
-        description = "Show a VM's current IP addresses, as reported by its guest agent.",
-        mixinStandardHelpOptions = true)
+        description = "Show a VM's current IP addresses, as reported by its guest agent.")
 final class VmAddressesCommand extends VmSubcommand {
 
     @Parameters(paramLabel = "<name>", description = "VM name")

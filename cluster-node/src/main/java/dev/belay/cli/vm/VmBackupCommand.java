@@ -31,8 +31,7 @@ import picocli.CommandLine.Spec;
             "Back up a running or stopped VM's mirrored disks, schedule daily backups, or verify backups.",
             "A running VM keeps running. Ctrl-C cancels the backup and leaves nothing behind.",
             "'verify' checks one backup, or all backups in a directory, against their checksums. It works without a cluster. Exit codes: 0 intact, 1 damaged, 3 not verified (no checksums, or permission denied)."
-        },
-        mixinStandardHelpOptions = true)
+        })
 final class VmBackupCommand extends VmSubcommand {
     private static final int NOT_VERIFIED = 3;
 

@@ -17,8 +17,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "backups",
         description =
-                "List backup schedules and their latest results, or one VM's backups and snapshots.",
-        mixinStandardHelpOptions = true)
+                "List backup schedules and their latest results, or one VM's backups and snapshots.")
 final class VmBackupsCommand extends VmSubcommand {
 
     @Parameters(arity = "0..1", paramLabel = "<name>", description = "VM name")

@@ -22,8 +22,7 @@ import picocli.CommandLine.Spec;
         description = {
             "Change a VM's settings, or replace its whole specification.",
             "With only a name, opens the specification in $EDITOR. Except for ISOs and larger mirrored disks, changes that are visible to the guest require a stopped VM. Mirrored disks keep their data. If you remove one, its files are kept."
-        },
-        mixinStandardHelpOptions = true)
+        })
 final class VmChangeCommand extends VmSubcommand {
 
     @Spec

@@ -47,8 +47,7 @@ import picocli.CommandLine.TypeConversionException;
             VmScreenCommand.class,
             VmScreenshotCommand.class,
             VmTerminalCommand.class
-        },
-        mixinStandardHelpOptions = true)
+        })
 public final class VmCommand extends ApiCommand {
     private static final String NAME = "VM name";
     private static final String DRIVE =
@@ -121,8 +120,7 @@ public final class VmCommand extends ApiCommand {
                 "    - {bridge: br0}",
                 "",
                 "Disk kinds: mirrored, shared, ephemeral, local."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int create(
             @ArgGroup(multiplicity = "1") SpecFile source,
             @Mixin VmFlags flags,
@@ -199,7 +197,7 @@ public final class VmCommand extends ApiCommand {
                 answer);
     }
 
-    @Command(aliases = "ls", description = "List all VMs.", mixinStandardHelpOptions = true)
+    @Command(aliases = "ls", description = "List all VMs.")
     int list() {
         return target.run(session -> {
             var answer = session.client().get("/vms");
@@ -207,7 +205,7 @@ public final class VmCommand extends ApiCommand {
         });
     }
 
-    @Command(description = "Show a VM's details.", mixinStandardHelpOptions = true)
+    @Command(description = "Show a VM's details.")
     int show(@Parameters(paramLabel = "<name>", description = NAME) String name) {
         return target.run(session -> {
             var answer = session.client().get(ApiPaths.vm(name));
@@ -218,15 +216,14 @@ public final class VmCommand extends ApiCommand {
     }
 
     @Command(
-            description = "Show a VM's CPU, memory, disk and network load.",
-            mixinStandardHelpOptions = true)
+            description = "Show a VM's CPU, memory, disk and network load.")
     int load(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Mixin LoadTable table) {
         return target.run(session -> table.print(session, ApiPaths.vm(name)));
     }
 
-    @Command(description = "Start a VM.", mixinStandardHelpOptions = true)
+    @Command(description = "Start a VM.")
     int start(
             @Mixin VmSelection which,
             @Option(
@@ -250,8 +247,7 @@ public final class VmCommand extends ApiCommand {
 
     @Command(
             description =
-                    "Shut down a VM. Without --kill, a running backup, snapshot or verification finishes first.",
-            mixinStandardHelpOptions = true)
+                    "Shut down a VM. Without --kill, a running backup, snapshot or verification finishes first.")
     int stop(
             @Mixin VmSelection which,
             @Option(
@@ -271,7 +267,7 @@ public final class VmCommand extends ApiCommand {
                         }));
     }
 
-    @Command(description = "Shut down a VM and start it again.", mixinStandardHelpOptions = true)
+    @Command(description = "Shut down a VM and start it again.")
     int reboot(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Option(names = "--kill", description = "Hard reset, without a guest shutdown")
@@ -288,8 +284,7 @@ public final class VmCommand extends ApiCommand {
             description = {
                 "Change a VM's protection level without interrupting the guest or its connections.",
                 "restart: the VM restarts on another server if its server fails.%nsystem: the VM runs in lockstep on two servers and keeps running if one fails.%nAt level system, frames that the guest tags itself are dropped, and so is IPv6 unless the NIC has ipv6: held, because lockstep compares only IPv4. Set net.ipv4.tcp_syncookies=2 in the guest so that connections opened just before a failover also survive the next one. On outbound connections, the first data waits for a checkpoint. If a failover comes first, the guest must reconnect."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int protect(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Option(
@@ -310,8 +305,7 @@ public final class VmCommand extends ApiCommand {
 
     @Command(
             description =
-                    "Switch a VM at level system over to its secondary and stop the old primary.",
-            mixinStandardHelpOptions = true)
+                    "Switch a VM at level system over to its secondary and stop the old primary.")
     int switchover(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Mixin WaitOptions waiting) {
@@ -329,8 +323,7 @@ public final class VmCommand extends ApiCommand {
             description = {
                 "Live-migrate a VM to another server. Connections stay open.",
                 "A VM with mirrored disks drops its mirror first and gets a new one afterward."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int move(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Parameters(paramLabel = "<server>", description = "Target server") String server,
@@ -358,8 +351,7 @@ public final class VmCommand extends ApiCommand {
             description = {
                 "Insert an ISO into a CD drive of a running or stopped VM.",
                 "Any ISO already in the drive is ejected by force, so unmount it in the guest first."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int insert(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Parameters(paramLabel = "<drive>", description = DRIVE) String drive,
@@ -380,8 +372,7 @@ public final class VmCommand extends ApiCommand {
             description = {
                 "Eject the ISO from a CD drive of a running or stopped VM.",
                 "The ISO is ejected by force, so unmount it in the guest first."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int eject(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Parameters(paramLabel = "<drive>", description = DRIVE) String drive) {
@@ -403,8 +394,7 @@ public final class VmCommand extends ApiCommand {
                 "Delete a stopped VM. Its disks are kept.",
                 "Use 'belay vm disks' to list or remove its mirrored disks, or 'belay vm create --with-old-disks' to reuse them.",
                 "An adopted VM is also removed from libvirt; 'belay vm release' keeps it there."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int delete(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Option(names = "--force", description = "Power off the VM first if it is running")
@@ -447,8 +437,7 @@ public final class VmCommand extends ApiCommand {
             description = {
                 "Show a VM's recent serial console output, from the server it last ran on.",
                 "For an interactive session, use belay vm terminal."
-            },
-            mixinStandardHelpOptions = true)
+            })
     int logs(
             @Parameters(paramLabel = "<name>", description = NAME) String name,
             @Option(
@@ -465,8 +454,7 @@ public final class VmCommand extends ApiCommand {
     }
 
     @Command(
-            description = "Show a timeline of each of a VM's failovers.",
-            mixinStandardHelpOptions = true)
+            description = "Show a timeline of each of a VM's failovers.")
     int failovers(@Parameters(paramLabel = "<name>", description = NAME) String name) {
         return target.run(session -> {
             var answer = session.client().get(ApiPaths.vm(name) + "/failovers");

@@ -25,8 +25,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "List mirrored disk files on all servers, including those of deleted VMs.",
             "--remove deletes orphaned files (FREE in the list), which no VM uses or may still need."
-        },
-        mixinStandardHelpOptions = true)
+        })
 final class VmDisksCommand extends VmSubcommand {
 
     @Parameters(arity = "0..1", paramLabel = "<name>", description = "Filter by VM name")

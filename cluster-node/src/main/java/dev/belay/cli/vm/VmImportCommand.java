@@ -26,8 +26,7 @@ import picocli.CommandLine.Parameters;
             "Shut the source VM down first. Its files are never changed. The new VM is stopped and has level restart. Ctrl-C cancels the import and leaves nothing behind. For the export steps, see docs/migrate.md."
         },
         footer =
-                "%n--name=<name> sets the VM's name, or a prefix if the source has several VMs. Default: the source's name.",
-        mixinStandardHelpOptions = true)
+                "%n--name=<name> sets the VM's name, or a prefix if the source has several VMs. Default: the source's name.")
 final class VmImportCommand extends VmSubcommand {
     @Parameters(
             paramLabel = "<path>",

@@ -29,8 +29,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "Verify a backup and restore a VM from it.",
             "If the VM still exists, use --replace to roll it back, or --as to create a second VM."
-        },
-        mixinStandardHelpOptions = true)
+        })
 final class VmRestoreCommand extends VmSubcommand {
 
     @Parameters(

@@ -20,8 +20,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "Forward a VM's screen to a local VNC port. Press Ctrl-C to stop.",
             "After a failover, reconnect the VNC viewer."
-        },
-        mixinStandardHelpOptions = true)
+        })
 final class VmScreenCommand extends VmSubcommand {
     private static final int MOST_WAITING = 8;
 

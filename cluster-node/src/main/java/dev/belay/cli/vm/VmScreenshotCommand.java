@@ -11,8 +11,7 @@ import picocli.CommandLine.Parameters;
 /** {@code belay vm screenshot}. */
 @Command(
         name = "screenshot",
-        description = "Save a screenshot of a VM.",
-        mixinStandardHelpOptions = true)
+        description = "Save a screenshot of a VM.")
 final class VmScreenshotCommand extends VmSubcommand {
 
     @Parameters(index = "0", paramLabel = "<name>", description = "VM name")

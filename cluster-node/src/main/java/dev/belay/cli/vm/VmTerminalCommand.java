@@ -17,8 +17,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "Attach to a VM's serial console. Press Ctrl-] to detach.",
             "For earlier output, use belay vm logs."
-        },
-        mixinStandardHelpOptions = true)
+        })
 final class VmTerminalCommand extends VmSubcommand {
     /** Ctrl-], as of old: no guest needs it. */
     private static final int END = 0x1d;

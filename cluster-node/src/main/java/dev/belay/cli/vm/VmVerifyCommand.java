@@ -17,8 +17,7 @@ import picocli.CommandLine.Parameters;
             "Compare both copies of a running VM's mirrored disks, and repair any differences.",
             "The copy on the VM's own server wins. During a repair, the VM keeps running but is unprotected. Ctrl-C cancels the comparison.",
             "Exit codes: 0 identical or repaired, 1 differences remain or the comparison failed."
-        },
-        mixinStandardHelpOptions = true)
+        })
 final class VmVerifyCommand extends VmSubcommand {
     @Parameters(paramLabel = "<name>", description = "VM name")
     private String name;

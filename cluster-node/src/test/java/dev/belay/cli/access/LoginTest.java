@@ -42,7 +42,7 @@ class LoginTest {
 
     @TempDir private Path home;
 
-    @Command(name = "belay")
+    @Command(name = "belay", mixinStandardHelpOptions = true, scope = CommandLine.ScopeType.INHERIT)
     private static final class Root {}
 
     @BeforeEach
